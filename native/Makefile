@@ -10,7 +10,7 @@ JAVA_HOME ?= $(shell readlink -f "$$(command -v javac)" | sed 's|/bin/javac$$||'
 override CPPFLAGS += -I$(here)src -I$(JAVA_HOME)/include -I$(JAVA_HOME)/include/linux -D_GNU_SOURCE
 override CFLAGS += -std=c17 -Wall -Wextra -Werror -fPIC -fvisibility=hidden
 OPTIMIZE ?= -O2 -g -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong
-LINK := -shared -pthread -ldl -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--no-undefined -Wl,-soname,libdisni.so
+LINK := -shared -pthread -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--no-undefined -Wl,-soname,libdisni.so
 
 sources := $(wildcard $(here)src/*.c)
 objects := $(patsubst $(here)src/%.c,$(BUILD)/objects/%.o,$(sources))
@@ -18,9 +18,13 @@ objects := $(patsubst $(here)src/%.c,$(BUILD)/objects/%.o,$(sources))
 .PHONY: all bench clean
 all: $(BUILD)/libdisni.so
 
-$(BUILD)/libdisni.so: $(objects)
-	$(CC) $(CFLAGS) $(OPTIMIZE) $(LDFLAGS) $(objects) $(LINK) -o $@.tmp
+$(BUILD)/libdisni.so: $(objects) $(BUILD)/objects/dl-stub
+	$(CC) $(CFLAGS) $(OPTIMIZE) $(LDFLAGS) $^ $(LINK) -o $@.tmp
 	mv -f $@.tmp $@
+
+$(BUILD)/objects/dl-stub: $(here)stubs/dl.c
+	@mkdir -p $(@D)
+	$(CC) -shared -fPIC -nostdlib -Wl,-soname,libdl.so.2 $< -o $@
 
 $(BUILD)/objects/%.o: $(here)src/%.c $(here)src/disni.h $(here)Makefile
 	@mkdir -p $(@D)

@@ -3,6 +3,8 @@
 
 top=$(cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.." && pwd)
 # shellcheck disable=SC2034 # used by those that source this
+s3_server=${XDG_CACHE_HOME:-${HOME:-}/.cache}/regionfs/s3/bin/minio
+# shellcheck disable=SC2034
 regionfs=$top/scripts/regionfs
 
 # The same sorting, messages and file names whatever the caller's locale.
@@ -34,6 +36,15 @@ remove_memory() {
 }
 
 is_root() { [ "$(id -u)" = 0 ]; }
+
+# Prefixes with which root runs a command as an ordinary user. Without Yama, the second adds a capability that permits nothing.
+# The kernel lets no process that lacks it trace the command or its children, or read their descriptors and mappings in /proc.
+ordinary_user=nobody
+as_user=(setpriv --reuid "$ordinary_user" --regid 65534 --clear-groups)
+as_untraced_user=("${as_user[@]}")
+if [ ! -r /proc/sys/kernel/yama/ptrace_scope ] || [ "$(</proc/sys/kernel/yama/ptrace_scope)" = 0 ]; then
+  as_untraced_user+=(--inh-caps +net_broadcast --ambient-caps +net_broadcast)
+fi
 
 # Runs a command until it succeeds, at most so many seconds.
 wait_for() {

@@ -257,20 +257,20 @@ OURS(jlong, registerMemory)
 
 /* Soft-iWARP, which has no driver in sysfs (siw_main.c), and VMware's device, by the vendor of its PCI function. */
 #define SIW_VENDOR 0x626d74
-#define VMWARE_VENDOR 0x15ad
+#define VMWARE_VENDOR "0x15ad"
 
-static unsigned pci_vendor(const struct ibv_device *device) {
+/* Compares text: with the headers of glibc 2.38, fscanf and strtoul need that version at run time. */
+static bool is_vmware(const struct ibv_device *device) {
     char path[IBV_SYSFS_PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/device/vendor", device->ibdev_path);
-    unsigned vendor = 0;
+    char vendor[sizeof VMWARE_VENDOR];
+    bool found = false;
     FILE *file = fopen(path, "re");
     if (file) {
-        if (fscanf(file, "%x", &vendor) != 1) {
-            vendor = 0;
-        }
+        found = fgets(vendor, sizeof vendor, file) && strcmp(vendor, VMWARE_VENDOR) == 0;
         fclose(file);
     }
-    return vendor;
+    return found;
 }
 
 /* Two drivers take the address that they are given, say nothing, and use the process's own. */
@@ -281,7 +281,7 @@ OURS(jboolean, takesAddresses)(JNIEnv *env, jclass self, jlong context_handle) {
         return JNI_FALSE;
     }
     bool takes = api.ibv_reg_mr_iova && context->limits.vendor_id != SIW_VENDOR
-        && pci_vendor(context->verbs->device) != VMWARE_VENDOR;
+        && !is_vmware(context->verbs->device);
     done(context_handle);
     return takes ? JNI_TRUE : JNI_FALSE;
 }

@@ -8,8 +8,8 @@ from rows import JOB_CLUSTERS
 
 Row = dict[str, float | None]
 UNCACHED = "_uncached"
-# Of the geometric means, by cluster and ratio.
-TARGETS = {("two", "ratio"): 1.1, ("two", "of_uncached"): 1.5, ("eight", "of_uncached"): 1.0, ("two", "new_of_warm"): 1 / 1.5}
+# Against the peers' defaults, by cluster: the geometric mean and the worst job.
+TARGETS = {"two": (1.0, 0.55), "two_c2": (1.4, 0.8), "eight_c2": (1.0, 0.5)}
 RATIOS = {"ratio": "x defaults", "of_uncached": "x uncached", "new_of_uncached": "new x unc.", "new_of_warm": "new x warm"}
 
 
@@ -51,11 +51,15 @@ def print_table(cluster: str, rows: dict[str, Row], columns: list[str]) -> None:
     print(f"{'':11}" + "".join(f"{RATIOS.get(name, 'uncached' if name.endswith(UNCACHED) else name):>12}" for name in columns))
     for job, row in rows.items():
         print(f"{job:11}" + "".join(f"{cell(row, column):>12}" for column in columns))
-    for ratio, label in RATIOS.items():
-        if (target := TARGETS.get((cluster, ratio))) and (mean := rows["mean"][ratio]):
-            print(f"mean of '{label}' at least {target:.2f}: {'met' if mean >= target else 'MISSED'}")
-    if cluster == "two" and (ratios := ratios_of(rows, "of_uncached")):
-        print(f"each '{RATIOS['of_uncached']}' at least 1.00: {'met' if min(ratios) >= 1 else 'MISSED'}")
+    if cluster in TARGETS and (mean := rows["mean"]["ratio"]):
+        for name, value, target in zip(("mean", "worst"), (mean, min(ratios_of(rows, "ratio"))), TARGETS[cluster]):
+            print(f"{name} of '{RATIOS['ratio']}' at least {target:.2f}: {'met' if value >= target else 'MISSED'}")
+    print("warm after {warm_up_rounds} rounds, whose jobs took {warm_up_s:.0f} s".format_map(rows["mean"]))
+
+
+def warm_up(directory: Path) -> Row:
+    rounds = [json.loads(file.read_text()) for file in (directory / "new.1", *directory.glob("warming.*"))]
+    return {"warm_up_rounds": len(rounds), "warm_up_s": sum(job["s"] for jobs in rounds for job in jobs.values())}
 
 
 def ratios_of(rows: dict[str, Row], ratio: str) -> list[float]:
@@ -72,6 +76,7 @@ def report(results: Path) -> dict[str, Row]:
         sources = {"regionfs": ours, "new": ours, **dict.fromkeys(sorted(peers), theirs)}
         rows = {job: job_row(job, sources) for job in json.loads((ours / "new.1").read_text())}
         rows["mean"] = {ratio: geometric_mean(values) if (values := ratios_of(rows, ratio)) else None for ratio in RATIOS}
+        rows["mean"].update(warm_up(ours))
         print_table(cluster, rows, [*sources, *RATIOS, "calls", "commits"])
         figures.update({f"jobs_{cluster}_{job}": row for job, row in rows.items()})
     return figures

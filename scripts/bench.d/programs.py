@@ -1,7 +1,8 @@
 """What scripts/bench measures ordinary programs with. ONE and TWO are the same directory on host 1 and on host 2.
 
     programs.py prepare INPUTS          adds a text, a file to map, a database and numpy to INPUTS, which has a tree
-    programs.py run INPUTS ONE TWO      copies them to ONE, and prints the seconds of each program in TWO as JSON
+    programs.py set-up INPUTS ONE TWO   copies them to ONE, and prints the names of the programs
+    programs.py run INPUTS ONE TWO NAME prints the seconds of that program in TWO as JSON
     programs.py follow ONE TWO SCRATCH  prints a writer's appends per second, alone and beside tail -f, as JSON
 
 Each program gets a copy of its own, so that its first run finds nothing in a cache of host 2. A program has to print what it
@@ -114,13 +115,17 @@ def shared_creates(one: Path, two: Path) -> float:
     return float(sum(counts) / (max(ends) - begin))
 
 
-def run(inputs: Path, one: Path, two: Path) -> dict[str, float]:
-    expected = json.loads((inputs / "expected").read_text())
+def set_up(inputs: Path, one: Path) -> None:
     for program in PROGRAMS:
         (one / program.name).mkdir(parents=True)
         # With the times, which Python compares with those in its compiled files.
         subprocess.run(["cp", "-r", "--preserve=timestamps", inputs / program.input, one / program.name], check=True)
-    time.sleep(PAUSE_SECONDS)
+
+
+def run(inputs: Path, one: Path, two: Path, name: str) -> dict[str, float]:
+    if name == "shared_creates":
+        return {name: shared_creates(one / "shared", two / "shared")}
+    expected = json.loads((inputs / "expected").read_text())
 
     def seconds_of(program: Program) -> float:
         seconds, output = run_program(program, two / program.name)
@@ -128,14 +133,11 @@ def run(inputs: Path, one: Path, two: Path) -> dict[str, float]:
             sys.exit(f"programs.py: {program.name} prints something else in {two} than in {inputs}")
         return seconds
 
-    figures = {}
-    for program in PROGRAMS:
-        figures[program.name] = seconds_of(program)
-        if program.again_after is not None:
-            time.sleep(program.again_after)
-            figures[f"{program.name}_again"] = seconds_of(program)
-    figures["shared_creates"] = shared_creates(one / "shared", two / "shared")
-    shutil.rmtree(one)
+    program = next(each for each in PROGRAMS if each.name == name)
+    figures = {name: seconds_of(program)}
+    if program.again_after is not None:
+        time.sleep(program.again_after)
+        figures[f"{name}_again"] = seconds_of(program)
     return figures
 
 
@@ -187,8 +189,11 @@ def main() -> None:
     match sys.argv[1:]:
         case ["prepare", inputs]:
             prepare(Path(inputs))
-        case ["run", inputs, one, two]:
-            print(json.dumps(run(Path(inputs), Path(one), Path(two))))
+        case ["set-up", inputs, one, _]:
+            set_up(Path(inputs), Path(one))
+            print(*(program.name for program in PROGRAMS), "shared_creates")
+        case ["run", inputs, one, two, name]:
+            print(json.dumps(run(Path(inputs), Path(one), Path(two), name)))
         case ["follow", one, two, scratch]:
             print(json.dumps(follow(Path(one), Path(two), Path(scratch))))
         case _:

@@ -21,6 +21,8 @@ BEGIN, END = "<!-- figures: written by scripts/bench.d/publish.py -->\n", "<!-- 
 STORE = "scripts/bench.d/published.json"
 MIN_ROUNDS = 3
 UNCACHED = "_uncached"
+# The releases of Linux whose features the ordinary users of 'programs' have.
+USERS = ("6.8", "5.15")
 HEADINGS = {"s": "seconds", "per s": "operations/s"}
 # The names of a row's values contain their unit, as in iperf3_MB_per_s. The first that fits counts.
 UNITS = {
@@ -119,7 +121,7 @@ def load(file: Path) -> Parts:
     run = figures.pop("run")
     if not figures:
         raise Refusal(f"{file} has no figures: see what scripts/bench has printed")
-    options = dict(re.findall(r"(--(?:rounds|peers|failovers|size|hosts|inodes|jobs)) (\S+)", run["arguments"]))
+    options = dict(re.findall(r"(--(?:rounds|peers|failovers|size|hosts|inodes|jobs|warm-up)) (\S+)", run["arguments"]))
     if int(options.get("--rounds", MIN_ROUNDS)) < MIN_ROUNDS:
         raise Refusal(f"{file} has too few rounds: measure again with --rounds {MIN_ROUNDS}")
     if "--jobs" in options:
@@ -171,19 +173,27 @@ def mean(ratios: Sequence[float | None]) -> str:
     return f"{statistics.geometric_mean(known):.1f}×" if len(known) == len(ratios) else ""
 
 
-def summary(groups: Groups, picture: str) -> str:
-    def line(title: str, rows: Sequence[Row]) -> list[str]:
-        worst = min(rows, key=lambda row: row.speed_up)
+def summary(groups: Groups, picture: str, brief: bool = False) -> str:
+    def line(title: str, rows: Sequence[Row], ours: str = "regionfs") -> list[str]:
+        as_root = ours == "regionfs"
+        ratios = [(ratio, row.workload) for row in rows if (ratio := row.speed_up if as_root else row.over_peers(ours))]
+        if len(ratios) < len(rows):
+            return []
+        worst, workload = min(ratios)
         return [
-            title, mean([row.speed_up for row in rows]), mean([row.over_peers("new") for row in rows]),
-            mean([row.over_peers(variant=UNCACHED) for row in rows]),
-            f"{sum(row.speed_up < 1 for row in rows)} of {len(rows)}", f"{times(worst.speed_up)}: {worst.workload}"]
+            title, mean([ratio for ratio, _ in ratios]), mean([row.over_peers("new") for row in rows]) if as_root else "",
+            "" if brief else mean([row.over_peers(ours, UNCACHED) for row in rows]),
+            "" if brief else f"{sum(ratio < 1 for ratio, _ in ratios)} of {len(rows)}", f"{times(worst)}: {workload}"]
 
+    lines = []
+    for title, rows in groups.items():
+        lines.append(line(title, rows))
+        if not brief or title == SECTIONS[0].title:
+            lines += [line(f"The same without root, imitating Linux {release}", rows, f"user_{release}") for release in USERS]
     head = [
-        "Workloads", "Speed-up over the fastest peer, geometric mean", "On a new cluster", "Over peers without caches",
-        "RegionFS is slower in", "Worst case"]
-    lines = [line(title, rows) for title, rows in groups.items()]
-    return f"{table(head, lines)}\n\n![Speed-up over the fastest peer, for each workload]({picture})"
+        "Workloads", "Speed-up over the fastest peer", "On a new cluster", "Over peers without caches", "RegionFS is slower in",
+        "Worst case"]
+    return f"{table(head, [each for each in lines if each])}\n\n![Speed-up over the fastest peer, for each workload]({picture})"
 
 
 def jobs(rows: Sequence[Row]) -> list[str]:
@@ -193,9 +203,10 @@ def jobs(rows: Sequence[Row]) -> list[str]:
     note = (
         "All hosts work in one directory. The chart compares these times with the peers', which run with their defaults, "
         "or without caches if they get a job wrong otherwise.")
+    clusters = [cluster for cluster in JOB_CLUSTERS if any(f"jobs_{cluster}_{job}" in cells for job in JOBS)]
     return ["## Jobs of several hosts", note, table(
-        ["Job", *(f"{hosts}, seconds" for hosts in JOB_CLUSTERS.values())],
-        [[label, *(cells.get(f"jobs_{cluster}_{job}", "") for cluster in JOB_CLUSTERS)] for job, label in JOBS.items()])]
+        ["Job", *(f"{JOB_CLUSTERS[cluster]}, seconds" for cluster in clusters)],
+        [[label, *(cells.get(f"jobs_{cluster}_{job}", "") for cluster in clusters)] for job, label in JOBS.items()])]
 
 
 def programs(rows: Sequence[Row]) -> list[str]:
@@ -253,7 +264,7 @@ def publish(files: Sequence[Path], top: Path) -> None:
     texts = {
         top / STORE: json.dumps(parts, indent=1) + "\n",
         performance: with_figures(performance, page(parts, rows, groups)),
-        readme: with_figures(readme, summary(groups, "docs/peers.svg")),
+        readme: with_figures(readme, summary(groups, "docs/peers.svg", brief=True)),
         top / "docs/peers.svg": chart.draw({title: [bar(row) for row in group] for title, group in groups.items()})}
     for file, text in texts.items():
         file.write_text(text, encoding="utf-8")

@@ -121,6 +121,31 @@ def origin():
         "hits": in_loop("hits"), "misses": in_loop("misses")}
 
 
+def bucket() -> None:
+    for kind, first_target in ("large", 1.5), ("small", 1.0):
+        rates = {name: median_of(lambda r: number(f"bucket.{kind}.{name}.{r}"))
+                 for name in ("regionfs", "second", "rclone", "s3fs")}
+        peers = {f"{name}_MB_per_s": rates[name] for name in ("rclone", "s3fs")}
+        for row, rate, least in ("first", rates["regionfs"], first_target), ("second", rates["second"], 5):
+            figures[f"bucket_{kind}_{row}"] = {"ratio": rate / max(peers.values()), "at_least": least, "MB_per_s": rate, **peers}
+
+
+def persist() -> None:
+    for place in "disk", "bucket":
+        for kind in "large", "small":
+            own, peer = (median_of(lambda r: loaded(f"persist.{place}.{kind}.{name}.{r}")["s"])
+                         for name in ("regionfs", "rclone"))
+            figures[f"persist_{place}_{kind}"] = {"ratio": peer / own, "at_least": 0.9, "s": own, "rclone_s": peer}
+    smaller, larger = (loaded(f"persist.memory.{halves}")["KiB"] / 1024 for halves in (1, 4))
+    figures["persist_memory"] = {"ratio": larger / smaller, "at_most": 1.3, "MiB": larger, "smaller_MiB": smaller}
+
+
+def objects() -> None:
+    for row, unit in ("time", "us"), ("heap", "bytes"):
+        few, many = number(f"objects.{unit}.few"), number(f"objects.{unit}.many")
+        figures[f"objects_{row}"] = {"ratio": many / few, "at_most": 1.3, unit: many, f"few_{unit}": few}
+
+
 def pool():
     def compared(name, target):
         measured = loaded(f"pool.{name}")
@@ -393,6 +418,28 @@ def programs():
         table_row(f"appends {text} beside tail -f, per s", [beside] + [None] * len(shared), None, ratio, 0.9)
 
 
+def variants() -> None:
+    """Prints the speed of each further cluster of 'programs' as a share of root's, and adds its figures to the rows."""
+    names, others = Path(path("programs/variants")).read_text().split(), Path(path("programs/done")).read_text().split()[1:]
+    if not names:
+        return
+    print()
+    line("speed as a share of root's", ["regionfs", *names])
+    shares, leads = [], []
+    for kind in "programs", "workloads":
+        for key in loaded(f"programs/regionfs.{kind}.1"):
+            row, faster = figures[f"programs_{key}"], max if key == "shared_creates" else min
+            row |= {name: median_of(lambda r: loaded(f"programs/{name}.{kind}.{r}")[key]) for name in names}
+            ours = [row[name] for name in ("regionfs", *names)]
+            shares.append([speed_ratio(value, [row["regionfs"]], faster) for value in ours])
+            leads.append([speed_ratio(value, [row[peer] for peer in others], faster) for value in ours])
+            table_row(key, shares[-1], None, None, None)
+    table_row(f"   geometric mean of all {len(shares)} rows", map(statistics.geometric_mean, zip(*shares)), None, None, None)
+    table_row("   worst row", map(min, zip(*shares)), None, None, None)
+    if others:
+        table_row("   over the fastest peer, geometric mean", map(statistics.geometric_mean, zip(*leads)), None, None, None)
+
+
 def peers():
     """Prints one row for each measurement, one column for each filesystem, and the ratio to the best peer."""
     with open(path("peers/done")) as file:
@@ -463,6 +510,7 @@ if there("peers/done"):
     peers()
 if there("programs/done"):
     programs()
+    variants()
 figures.update(jobs_report.report(Path(path("jobs"))))
 in_table = set(figures)
 if there("changes"):
@@ -513,6 +561,12 @@ if os.path.exists(path("evict.done")):
     evict("quota")
 if os.path.exists(path("origin.done")):
     origin()
+if os.path.exists(path("bucket.done")):
+    bucket()
+if os.path.exists(path("persist.done")):
+    persist()
+if os.path.exists(path("objects.done")):
+    objects()
 if there("mapping.scan"):
     mapping()
 if there("transport.done"):

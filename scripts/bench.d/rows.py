@@ -35,7 +35,7 @@ WORKLOADS = {
     "remove": "`rm -r` of a remote tree",
     "unpack": "`tar -x` into another host's directories",
     "sort": "`sort` of 30 MB, with temporary files",
-    "append": "append 20,000 lines to a remote log",
+    "append": "append 20,000 lines to a remote log (peers only buffer them)",
     "append_sync": "append 5,000 lines with `O_SYNC`",
     "flock": "open, `flock` and close a remote file 2,000 times",
     "transactions": "SQLite, 300 commits to a local database",
@@ -43,7 +43,9 @@ WORKLOADS = {
     "turns": "2 hosts take 1,000 turns on one file under `flock`",
     "rewrite": "rewrite and `chmod` a remote file 1,000 times in a shared directory"}
 
-JOB_CLUSTERS = {"two": "2 hosts", "disk": "2 hosts, 3 metadata replicas on a disk", "eight": "8 hosts"}
+JOB_CLUSTERS = {
+    "two": "2 hosts", "disk": "2 hosts, 3 metadata replicas on a disk", "eight": "8 hosts",
+    "two_c2": "2 hosts, C2", "eight_c2": "8 hosts, C2"}
 
 # Peers may answer a plain append before they have sent it, so the one with O_SYNC counts in its place.
 WITHOUT_TARGET = {"append", "turns", "rewrite"}
@@ -99,6 +101,15 @@ SECTIONS = (
         "origin_first_epoch": "first epoch over a cached data set (one round), rate vs. its origin with 5 ms latency",
         "origin_later_epochs": "later epochs over a cached data set, rate vs. tmpfs",
         "origin_loop_hits": "loop over 1.5 times the cluster's memory, hit ratio"}),
+    Section("bucket", "A cache in front of a bucket", {
+        f"bucket_{kind}_{host}": f"{kind} files of a bucket on the {host} host, rate vs. the better of rclone and s3fs"
+        for host in ("first", "second") for kind in ("large", "small")}),
+    Section("persist", "Persisting", {
+        **{f"persist_{place}_{kind}": f"`persist` of {kind} files to a {place}, rate vs. `rclone copy`"
+           for place in ("disk", "bucket") for kind in ("large", "small")},
+        "persist_memory": "memory of `persist` for one file, vs. a file of a quarter of the size"}),
+    Section("objects", "The import of a bucket", {
+        f"objects_{cost}": f"import of ten times as many objects, {cost} for each" for cost in ("time", "heap")}),
     Section("lanes", "Several links", {
         "lanes_read_2": "read over two links of 200 Mbit/s, rate vs. one link",
         "lanes_read_4": "read over four links of 200 Mbit/s, rate vs. one link",
@@ -205,6 +216,7 @@ ALWAYS_SHOWN = {
     "sealed_8_hosts", "origin_first_epoch", "origin_later_epochs", "sequential_read", "sequential_read_direct",
     "home_read_4k", "home_read_1m", "copies_write_4k", "copies_write_1m", "copies_create_small", "copies_unlink_small",
     "stripes_read_link", "move", "read_during_move", "encrypted_calls", "encrypted_read_4k", "encrypted_read_1m",
+    "persist_disk_large", "persist_bucket_small", "persist_memory", "objects_time", "objects_heap",
     "library_read_4k", "fail_over", "restart_planned", "requests_read_1", "requests_write_1", "requests_mixed_1", "up_1_host",
     *(f"{device}_read_{block}" for device in ("device", "siw", "rxe") for block in BLOCKS)}
 

@@ -1,7 +1,8 @@
 """Everyday work for scripts/bench programs. Host 1 prepares a directory, and host 2 works in it.
 
     workloads.py prepare INPUTS              adds headers, a repository, samples and a text to INPUTS, which has a tree
-    workloads.py run INPUTS ONE TWO [NAME]   prints the seconds of all workloads, or of the named ones, as JSON
+    workloads.py set-up INPUTS ONE TWO       prepares a directory for each workload, and prints their names
+    workloads.py run INPUTS ONE TWO NAME     prints the seconds of that workload as JSON
 
 ONE and TWO are the same directory on both hosts. A wrong result ends the run.
 """
@@ -167,21 +168,20 @@ def seconds_of(workload: Workload, at: Place) -> float:
     return time.perf_counter() - begin
 
 
-def run(inputs: Path, one: Path, two: Path, names: list[str]) -> dict[str, float]:
-    places = {name: Place(inputs, one / name, two / name) for name in names or WORKLOADS}
+def set_up(inputs: Path, one: Path, two: Path) -> None:
+    places = {name: Place(inputs, one / name, two / name) for name in WORKLOADS}
     for at in places.values():
         at.one.mkdir(parents=True)
     for name, at in places.items():
         WORKLOADS[name].set_up(at)
-    time.sleep(PAUSE_SECONDS)
-    figures = {}
-    for name, at in places.items():
-        workload = WORKLOADS[name]
-        figures[name] = seconds_of(workload, at)
-        if workload.again_after is not None:
-            time.sleep(workload.again_after)
-            figures[f"{name}_again"] = seconds_of(workload, at)
-    shutil.rmtree(two)
+
+
+def run(name: str, at: Place) -> dict[str, float]:
+    workload = WORKLOADS[name]
+    figures = {name: seconds_of(workload, at)}
+    if workload.again_after is not None:
+        time.sleep(workload.again_after)
+        figures[f"{name}_again"] = seconds_of(workload, at)
     return figures
 
 
@@ -189,8 +189,11 @@ def main() -> None:
     match sys.argv[1:]:
         case ["prepare", inputs]:
             prepare(Path(inputs))
-        case ["run", inputs, one, two, *names]:
-            print(json.dumps(run(Path(inputs), Path(one), Path(two), names)))
+        case ["set-up", inputs, one, two]:
+            set_up(Path(inputs), Path(one), Path(two))
+            print(*WORKLOADS)
+        case ["run", inputs, one, two, name]:
+            print(json.dumps(run(name, Place(Path(inputs), Path(one, name), Path(two, name)))))
         case _:
             sys.exit(__doc__)
 

@@ -2,13 +2,16 @@
 
 usage: origin.py KIND DIRECTORY HOST HOSTS SEED PAUSE ORIGIN
 
+ORIGIN is a directory, or the URL of a prefix in a bucket.
 The first arguments and the ledger are those of worker.py. The files are named HOST-0 and HOST-1; the second has several pieces.
 Each repeats a line with its name and version. The calls are
   replace NAME VERSION   at the origin
   read NAME              in the cache; the answer is the version, or 'torn'
 """
 
+import contextlib
 import errno
+import http.client
 import os
 import random
 import select
@@ -31,12 +34,24 @@ def content(name: str, version: int) -> bytes:
     return f"{name} {version:09}\n".encode() * LINES[int(name[-1])]
 
 
+def put(url: str, data: bytes) -> None:
+    _, _, server, path = url.split("/", 3)
+    with contextlib.closing(http.client.HTTPConnection(server, timeout=60)) as connection:
+        connection.request("PUT", "/" + path, data)
+        answer = connection.getresponse()
+        if answer.status != http.client.OK:
+            sys.exit(f"PUT {url}: {answer.read()!r}")
+
+
 def replace(name: str, version: int) -> None:
     say("begin", time.monotonic_ns(), "replace", name, version)
-    new = f"{origin}.{name}"
-    with open(new, "wb") as file:
-        file.write(content(name, version))
-    os.rename(new, os.path.join(origin, name))
+    if origin.startswith("http://"):
+        put(f"{origin}/{name}", content(name, version))
+    else:
+        new = f"{origin}.{name}"
+        with open(new, "wb") as file:
+            file.write(content(name, version))
+        os.rename(new, os.path.join(origin, name))
     say("end", time.monotonic_ns(), "done")
 
 

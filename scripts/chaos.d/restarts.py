@@ -191,7 +191,7 @@ def shortened_unseen(here: Path, other: Path) -> Iterator[None]:
     while True:
         if (now := process.read_text()) != reader:
             reader = now
-            expect(excess_after_shortening(file), 0)
+            expect([excess_after_shortening(file) for _ in range(3)], [0, 0, 0])
         time.sleep(0.05)
         yield
 

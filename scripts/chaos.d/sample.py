@@ -82,7 +82,7 @@ def total(text, start):
 
 def control_socket(pid):
     """That of a node; replicas have none."""
-    for path in glob.glob("/run/regionfs/*.properties"):
+    for path in glob.glob(os.environ.get("REGIONFS_RUNTIME_DIR", "/run/regionfs") + "/*.properties"):
         with open(path) as file:
             properties = dict(line.rstrip("\n").partition("=")[::2] for line in file)
         if properties.get("pid") == pid:

@@ -16,6 +16,7 @@ Times are of the monotonic clock, in nanoseconds.
 import errno
 import fcntl
 import hashlib
+import itertools
 import mmap
 import os
 import random
@@ -485,6 +486,28 @@ def go_on():
     return bool(order)
 
 
+def mount_id(fd):
+    with open(f"/proc/self/fdinfo/{fd}") as lines:
+        return next(line for line in lines if line.startswith("mnt_id"))
+
+
+def through_mounts(path):
+    """Yields for each step a way to the path that stays within one mount, dead or alive.
+
+    A user's dead mount goes before the next one comes. What the bare directory says meanwhile is no answer of RegionFS.
+    """
+    point = path
+    while not os.path.ismount(point):
+        point = os.path.dirname(point)
+    bare, root = mount_id(os.open(os.path.dirname(point), os.O_PATH)), os.open(point, os.O_PATH)
+    while True:
+        now = os.open(point, os.O_PATH)
+        if mount_id(now) != bare:
+            os.dup2(now, root)
+        os.close(now)
+        yield f"/proc/self/fd/{root}/{os.path.relpath(path, point)}"
+
+
 def start_signals():
     signal.signal(signal.SIGALRM, lambda *_: None)
     signal.setitimer(signal.ITIMER_REAL, SIGNAL_SECONDS, SIGNAL_SECONDS)
@@ -504,7 +527,10 @@ KINDS = {
 }
 start_signals()
 os.register_at_fork(after_in_child=start_signals)
+ways = through_mounts(directory) if os.getuid() != 0 else itertools.repeat(directory)
+directory = next(ways)
 for _ in KINDS[kind]():
     if not go_on():
         break
+    directory = next(ways)
 os._exit(0)  # not waiting for files whose home is away

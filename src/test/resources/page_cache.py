@@ -105,7 +105,9 @@ def only_writer():
         fcntl.lockf(fd, fcntl.LOCK_SH)
         assert whole(fd) == data
         fcntl.lockf(fd, fcntl.LOCK_UN)
-    free(read_under_lock if KERNEL >= (6, 11) else lambda: whole(fd))
+    for _ in range(5):  # the first locks may drop the pages
+        read_under_lock()
+    free(read_under_lock)
     direct, other = os.open(here, os.O_WRONLY), None
     for step in range(60):
         other = os.open(there, os.O_RDWR) if step == 20 else other

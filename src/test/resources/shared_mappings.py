@@ -3,9 +3,11 @@ import errno
 import fcntl
 import mmap
 import os
+import random
 import re
 import sqlite3
 import sys
+import threading
 
 PAGE = 4096
 SIZE = 40 * PAGE
@@ -40,6 +42,46 @@ def every_open():
     store(os.O_RDWR, b'empty')
     store(os.O_RDWR, b'written')
     os.close(writer)
+
+
+def mixed_changes():
+    """Stores, writes and truncations under a lock, first by one host and then by two, while a thread reads without it."""
+    pick, size, over = random.Random(1), 5 * PAGE, threading.Event()
+    model = bytearray(size)
+    with open(here, 'wb') as file:
+        file.write(model)
+
+    def read():
+        while not over.wait(0.001):
+            whole(here)
+    reader, holders = threading.Thread(target=read, daemon=True), []
+    reader.start()
+    for path in here, there:
+        fd = os.open(path, os.O_RDWR)
+        os.ftruncate(fd, size)
+        model = model.ljust(size, b'\0')
+        holders.append((fd, mmap.mmap(fd, size)))
+        assert holders[-1][1][:] == model
+        for turn in range(150):
+            fd, mapping = pick.choice(holders)
+            fcntl.flock(fd, fcntl.LOCK_EX)
+            for change in pick.choices(['store', 'write', 'truncate'], [4, 4, 1], k=4):
+                start, data = pick.randrange(size - PAGE), bytes([pick.randrange(3)]) * pick.randrange(1, PAGE)
+                end = start + len(data)
+                if change == 'truncate':
+                    os.ftruncate(fd, start)
+                    model = model.ljust(start, b'\0')[:start]
+                elif change == 'write':
+                    os.pwrite(fd, data, start)
+                    model = model.ljust(start, b'\0')
+                    model[start:end] = data
+                elif end <= len(model):
+                    mapping[start:end] = model[start:end] = data
+            got = mapping[:len(model)] if turn % 2 else os.pread(fd, size, 0)
+            assert got == model, (path, turn, len(got), len(model), len(os.path.commonprefix([got, bytes(model)])))
+            fcntl.flock(fd, fcntl.LOCK_UN)
+    over.set()
+    reader.join()
 
 
 def other_descriptors():

@@ -3,6 +3,7 @@ import collections
 import contextlib
 import ctypes
 import errno
+import http.client
 import os
 import random
 import stat
@@ -221,7 +222,18 @@ def fits(names, history, final):
     return not history and names == final
 
 
-def race():
+def is_refused_in_a_race(done, history):
+    """The kernel may refuse a rename for its target, while another host changes the source."""
+    return done.call[0] is rename and done.result in ('EEXIST', 'EISDIR', 'ENOTDIR') and any(
+        other.result is None and done.call[1] in other.call[1:3] and other.began < done.ended and done.began < other.ended
+        for other in history)
+
+
+def untraced_race():
+    race(traced=False)
+
+
+def race(traced=True):
     paths, names = ['x/a', 'x/b', 'y/a', 'y/b'], {}
 
     def any_rename():
@@ -239,6 +251,7 @@ def race():
             history = together(pool, [
                 (host, [dice.choice([wanted, wanted, any_other()]), dice.choice([any_rename(), any_other()])])
                 for host in hosts])
+            history = [done for done in history if traced or not is_refused_in_a_race(done, history)]
             witness = dice.choice(hosts)
             final = {path: found for path in paths if (found := outcome(witness, kind, path)) != 'ENOENT'}
             assert fits(names, history, final), f'no order leads from {names} to {final}:\n' + '\n'.join(map(str, history))
@@ -261,7 +274,7 @@ def claim():
                     look(host, f'{task}/todo')
                 call = rename, f'{task}/todo', dice.choice([f'{task}/mine', f'{task}/doing/it'])
                 results = collections.Counter(done.result for done in together(pool, [(host, [call]) for host in 2 * hosts]))
-                assert results == {None: 1, 'ENOENT': 5}, (call, kind(hosts[0], call[2]), results)
+                assert results == {None: 1, 'ENOENT': 2 * len(hosts) - 1}, (call, kind(hosts[0], call[2]), results)
 
 
 def publish():
@@ -325,6 +338,42 @@ def modes():
                 os.chmod(path, mode, dir_fd=hosts[0])
                 for host in dice.sample(hosts[1:], 2):
                     assert (got := outcome(host, open_log)) == right, (path, oct(mode), got)
+
+
+def own_modes():
+    """As modes, for the owner, and below the top."""
+    mkdir(hosts[0], 'top')
+    mkdir(hosts[0], 'top/busy')
+    with opened(hosts[1], 'top/busy/log', os.O_WRONLY | os.O_CREAT) as log, opened(hosts[1], 'top/busy') as busy:
+        with repeating(lambda: os.pwrite(log, b'x', 0)), repeating(lambda: os.fstat(busy)):
+            for _ in range(rounds):
+                path = dice.choice(['top/busy', 'top/busy/log'])
+                for mode in 0o200, 0o700:
+                    chmod(hosts[0], path, mode)
+                    assert os.access('top/busy/log', os.R_OK, dir_fd=hosts[1]) == (mode == 0o700), (path, oct(mode))
+
+
+def requests():
+    """How many the node of this host has served."""
+    with contextlib.closing(http.client.HTTPConnection('127.0.0.1', 9470)) as node:
+        node.request('GET', '/metrics')
+        lines = node.getresponse().read().splitlines()
+    return sum(float(line.split()[-1]) for line in lines if line.startswith(b'regionfs_requests_seconds_count'))
+
+
+def stat_again():
+    """Runs on the second host. Leases end now and then, so one quiet round is enough."""
+    for directory in 'a', 'a/b', 'a/b/c':
+        mkdir(hosts[0], directory)
+    create(hosts[0], 'a/b/c/file')
+    for _ in range(rounds):
+        before = requests()
+        for _ in range(100):
+            look(hosts[1], 'a/b/c/file')
+        if requests() == before > 0:
+            return
+        time.sleep(.1)
+    raise AssertionError('each round has sent requests')
 
 
 def follow():

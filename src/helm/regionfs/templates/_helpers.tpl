@@ -88,3 +88,12 @@ subjects:
   - {kind: ServiceAccount, name: regionfs-{{ $.component }}, namespace: {{ quote $.root.Release.Namespace }}}
 {{- end }}
 {{- end }}
+
+{{/* The names of the Secrets that classes of buckets have, as JSON. */}}
+{{- define "regionfs.bucketSecrets" -}}
+{{- $names := list }}
+{{- range .Values.storageClasses }}
+{{- $names = dig "parameters" "secret" "" . | append $names }}
+{{- end }}
+{{- $names | compact | uniq | toJson }}
+{{- end }}

@@ -8,7 +8,10 @@
 
 {{- range $name, $class := .Values.storageClasses }}
 {{- $origin := dig "parameters" "origin" "" $class | splitList "/" | first }}
-{{- if and $origin (not (hasKey ($.Values.origins | default dict) $origin)) }}
+{{- if ne (eq $origin "s3:") (ne (dig "parameters" "secret" "" $class) "") }}
+{{- fail (printf "storageClasses.%s: an origin such as s3://BUCKET/PREFIX and a secret go together" $name) }}
+{{- end }}
+{{- if and $origin (ne $origin "s3:") (not (hasKey ($.Values.origins | default dict) $origin)) }}
 {{- fail (printf "storageClasses.%s names the origin %s: add it to origins" $name $origin) }}
 {{- end }}
 {{- if eq $name $.Values.meta.storageClass }}

@@ -115,6 +115,9 @@ spec:
             - {name: origin-{{ $name }}, mountPath: /origins/{{ $name }}, readOnly: true}
             {{- end }}
             {{- if $driver }}
+            {{- range $index, $name := include "regionfs.bucketSecrets" $ | fromJsonArray }}
+            - {name: bucket-{{ $index }}, mountPath: /bucket-secrets/{{ $name }}, readOnly: true}
+            {{- end }}
             - {name: pods, mountPath: {{ $kubelet }}/pods, mountPropagation: Bidirectional}
             - {name: socket, mountPath: {{ $kubelet }}/plugins/csi.regionfs.io}
             - {name: registry, mountPath: {{ $kubelet }}/plugins_registry}
@@ -128,6 +131,9 @@ spec:
         - {{ merge (dict "name" (printf "origin-%s" $name)) $source | toJson }}
         {{- end }}
         {{- if $driver }}
+        {{- range $index, $name := include "regionfs.bucketSecrets" $ | fromJsonArray }}
+        - {name: bucket-{{ $index }}, secret: {secretName: {{ quote $name }}, defaultMode: 0400, optional: true}}
+        {{- end }}
         - {name: pods, hostPath: {path: {{ $kubelet }}/pods, type: Directory}}
         - {name: socket, hostPath: {path: {{ $kubelet }}/plugins/csi.regionfs.io, type: DirectoryOrCreate}}
         - {name: registry, hostPath: {path: {{ $kubelet }}/plugins_registry, type: Directory}}

@@ -16,10 +16,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /** The layer map of docs/architecture.md as tests: change both together. */
+@Tag("slow")
 class ArchitectureTest {
   private static final String BASE = "io.regionfs.";
 
@@ -44,6 +46,7 @@ class ArchitectureTest {
           "verbs",
           "auth",
           "archive",
+          "bucket",
           "restart",
           "posix",
           "proto",
@@ -64,6 +67,7 @@ class ArchitectureTest {
           Map.entry("model", Set.of()),
           Map.entry(THREADS, Set.of()),
           Map.entry("proto", Set.of()),
+          Map.entry("bucket", Set.of()),
           Map.entry("posix", Set.of("model")),
           Map.entry("auth", Set.of("posix")),
           Map.entry("archive", Set.of("posix")),
@@ -72,7 +76,8 @@ class ArchitectureTest {
           Map.entry("meta", Set.of("rpc", "proto", "model")),
           Map.entry("metaserver", Set.of("auth", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("delegation", Set.of("metaserver", "meta", "proto", "model")),
-          Map.entry("origin", Set.of("data", "meta", "rpc", "proto", "posix", "model")),
+          Map.entry(
+              "origin", Set.of("bucket", "auth", "data", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("placement", Set.of("meta", "model")),
           Map.entry("data", Set.of("placement", "verbs", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("restart", Set.of("posix", "model")),
@@ -91,7 +96,8 @@ class ArchitectureTest {
           Map.entry("structures", Set.of("posix", "model")),
           Map.entry(LIBRARY, Set.of("structures", "data", "verbs", "posix", "model")),
           Map.entry(
-              "admin", Set.of("placement", "client", "meta", "rpc", "proto", "posix", "model")),
+              "admin",
+              Set.of("bucket", "placement", "client", "meta", "rpc", "proto", "posix", "model")),
           Map.entry(
               "monitor",
               Set.of(
@@ -109,9 +115,12 @@ class ArchitectureTest {
                   "posix",
                   "model")),
           Map.entry("daemon", BELOW_PROCESSES),
-          Map.entry("csi", Set.of("admin", "posix", "model")),
+          Map.entry("csi", Set.of("bucket", "admin", "posix", "model")),
           Map.entry("kubernetes", Set.of("csi", "daemon", "admin", "posix", "model")),
-          Map.entry("cli", with(with(with(BELOW_PROCESSES, "daemon"), "csi"), "kubernetes")));
+          Map.entry("persist", Set.of("archive", "bucket", "posix")),
+          Map.entry(
+              "cli",
+              with(with(with(with(BELOW_PROCESSES, "daemon"), "csi"), "kubernetes"), "persist")));
 
   private static Set<String> with(Set<String> packages, String one) {
     return Stream.concat(packages.stream(), Stream.of(one)).collect(Collectors.toUnmodifiableSet());
@@ -193,17 +202,20 @@ class ArchitectureTest {
         "netty",
         new String[] {"io.netty.."},
         "io.regionfs.csi",
+        "io.regionfs.bucket",
         "io.regionfs.auth.tls..",
         "io.regionfs.metaserver.raft..");
     onlyIn(
         "Micrometer",
         new String[] {"io.micrometer.."},
         "io.regionfs.metaserver",
+        "io.regionfs.metaserver.term",
         "io.regionfs.monitor",
         "io.regionfs.daemon..");
     onlyIn(
         "gRPC", new String[] {"io.grpc..", "csi.v1..", "pluginregistration.."}, "io.regionfs.csi");
-    onlyIn("Gson", new String[] {"com.google.gson.."}, "io.regionfs.admin");
+    onlyIn("the AWS SDK", new String[] {"software.amazon.."}, "io.regionfs.bucket");
+    onlyIn("Gson", new String[] {"com.google.gson.."}, "io.regionfs.admin", "io.regionfs.persist");
     onlyIn("JLine", new String[] {"org.jline.."}, "io.regionfs.cli..");
     onlyIn("picocli", new String[] {"picocli.."}, "io.regionfs.cli..");
     onlyIn(
@@ -242,10 +254,23 @@ class ArchitectureTest {
                     c ->
                         c.getPackageName()
                             .matches(
-                                "io.regionfs.(replication|metaserver(.state)?|cache|origin|meta|fs(.pages)?|delegation|data|placement|store.*|dataserver)"))
+                                "io.regionfs.(replication|metaserver(?!.raft).*|cache|origin|meta|fs(.pages)?|delegation|data|placement|store.*|dataserver)"))
                 .flatMap(c -> c.getAccessesFromSelf().stream())
                 .filter(access -> direct.matcher(access.getTarget().getFullName()).matches()))
         .isEmpty();
+  }
+
+  @Test
+  void theLeaderKnowsChangesOfNamesOnlyByTheirDescriptions() {
+    noClasses()
+        .that()
+        .resideInAPackage("io.regionfs.metaserver..")
+        .and()
+        .resideOutsideOfPackage("io.regionfs.metaserver.state")
+        .should()
+        .dependOnClassesThat()
+        .haveNameMatching("io.regionfs.proto.(Link|Remove|Rename)")
+        .check(CLASSES);
   }
 
   @Test

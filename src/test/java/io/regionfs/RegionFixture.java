@@ -10,7 +10,6 @@ import io.regionfs.model.Layout;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.soft.SeatedDevice;
-import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -26,7 +25,7 @@ final class RegionFixture implements AutoCloseable {
   private final RemoteRegions[] hosts;
 
   RegionFixture(Atomics atomics) throws IOException {
-    device = new SeatedDevice(SoftDeviceOptions.defaults().withAtomics(atomics));
+    device = new SeatedDevice(atomics);
     home = new RemoteHost(BUDGET, device);
     otherFabric = device.open();
     hosts =

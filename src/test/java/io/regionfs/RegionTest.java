@@ -26,6 +26,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RegionTest {
@@ -185,6 +186,7 @@ class RegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithAtomicsOfTheDevice extends OfADevice {
     WithAtomicsOfTheDevice() {
       super(Atomics.DEVICE);

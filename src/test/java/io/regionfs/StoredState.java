@@ -37,7 +37,15 @@ public enum StoredState {
    * hosts. Inode 2 has two locks and a waiter, node 2 has the lock right of inode 3, inode 4 is
    * removed but open, and inode 6 is delegated to node 1 and locked in its journal.
    */
-  RELEASE_0_4_0("/release-0.4.0/state.tar.gz");
+  RELEASE_0_4_0("/release-0.4.0/state.tar.gz"),
+
+  /**
+   * Of the metadata service of commit 918b2cb4, laid out as the last one. Three hosts have used
+   * copies, stripes and a quota. Nodes 1 and 2 have lock marks of inode 2, and node 2 of inode 3.
+   * Inode 4 is removed but open, and node 1 is changing directory 5, whose files have copies. Node
+   * 3 has lost its lease, and keeps the reserved tree /private.
+   */
+  RELEASE_0_5_0("/release-0.5.0/state.tar.gz");
 
   private final String resource;
 

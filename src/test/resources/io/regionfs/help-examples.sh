@@ -53,3 +53,12 @@ watched() {
   await 'grep beta /run/watched'
   kill "$!"
 }
+
+# For a command that goes on until SIGTERM, and then succeeds.
+until_output() {
+  : >/run/output
+  eval "exec $1" >/run/output &
+  await 'test -s /run/output'
+  kill "$!"
+  wait "$!"
+}

@@ -1,5 +1,7 @@
 package io.regionfs.admin;
 
+import io.regionfs.bucket.AccessKeys;
+import io.regionfs.bucket.Endpoint;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -10,12 +12,38 @@ public final class CacheMessages {
   /**
    * Makes a cache of an empty directory.
    *
-   * @param origin absolute, without symbolic links
+   * @param origin absolute, without symbolic links; or the address of a bucket
    * @param user with whose rights the origin is read; null: the user of the mount
    * @param share true: only the modes and ACLs within the origin decide who may read the cache
+   * @param bucket null for a directory
    */
-  public record Add(long directory, String origin, @Nullable Long user, @Nullable Boolean share)
+  public record Add(
+      long directory,
+      String origin,
+      @Nullable Long user,
+      @Nullable Boolean share,
+      @Nullable BucketAccess bucket)
       implements Json.Sparse {}
+
+  /**
+   * @param keys only to try the bucket; a {@link Login} has to follow
+   * @param anyRegion whether the server may name another region than the endpoint's
+   */
+  public record BucketAccess(Endpoint endpoint, AccessKeys keys, boolean anyRegion) {}
+
+  /**
+   * Gives keys to the cache of a bucket.
+   *
+   * @param id as in an earlier reply; null: whichever cache has the directory
+   * @param session as in an earlier reply; 0: begin one; null: whichever is current
+   */
+  public record Login(long directory, @Nullable String id, @Nullable Long session, AccessKeys keys)
+      implements Json.Sparse {}
+
+  /**
+   * @param session the current one; 0 if the cache is gone
+   */
+  public record LoggedIn(String id, long session) {}
 
   /**
    * @param host the number of the host whose import is meant; 0: begin one
@@ -29,6 +57,7 @@ public final class CacheMessages {
    * @param added this and the next four count names of all types
    * @param remarks about the first few that were left out or have failed
    * @param restricted a path that admits fewer users than its mode says; null: there is none
+   * @param listed keys of a bucket; null: none
    */
   public record Import(
       String origin,
@@ -42,7 +71,8 @@ public final class CacheMessages {
       long leftOut,
       long failed,
       List<String> remarks,
-      @Nullable String restricted)
+      @Nullable String restricted,
+      @Nullable Long listed)
       implements Json.Sparse {}
 
   /** Removes the files of a cache for some seconds. */

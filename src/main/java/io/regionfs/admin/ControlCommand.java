@@ -30,6 +30,8 @@ public record ControlCommand<Q, R>(
       new ControlCommand<>("history", Empty.class, HostMessages.History.class, USUAL);
   public static final ControlCommand<Empty, HostMessages.ServiceAccess> REPLICAS =
       new ControlCommand<>("replicas", Empty.class, HostMessages.ServiceAccess.class, USUAL);
+  public static final ControlCommand<HostMessages.Voters, Empty> LEARN_REPLICAS =
+      new ControlCommand<>("learn-replicas", HostMessages.Voters.class, Empty.class, USUAL);
   public static final ControlCommand<Empty, HostMessages.Hosts> HOSTS =
       new ControlCommand<>("hosts", Empty.class, HostMessages.Hosts.class, USUAL);
   public static final ControlCommand<HostMessages.Forget, Empty> HOST_FORGET =
@@ -102,6 +104,13 @@ public record ControlCommand<Q, R>(
   public static final ControlCommand<CacheMessages.Add, Empty> CACHE_ADD =
       new ControlCommand<>(
           "cache-add", CacheMessages.Add.class, Empty.class, Duration.ofMinutes(1));
+
+  public static final ControlCommand<CacheMessages.Login, CacheMessages.LoggedIn> CACHE_LOGIN =
+      new ControlCommand<>(
+          "cache-login",
+          CacheMessages.Login.class,
+          CacheMessages.LoggedIn.class,
+          Duration.ofMinutes(1));
 
   public static final ControlCommand<CacheMessages.Refresh, CacheMessages.Import> CACHE_REFRESH =
       new ControlCommand<>(

@@ -48,8 +48,6 @@ public final class ControlServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ControlServer.class);
   private static final int ANSWERING_THREADS = 4;
 
-  private static final int LOGGED_CHARS = 1000;
-
   private static final Limits OWNER =
       new Limits(
           "rw-------",
@@ -209,7 +207,7 @@ public final class ControlServer implements AutoCloseable {
     } catch (CommandException | FsException | IllegalArgumentException e) {
       return Json.write(new Failure(false, e.getMessage()));
     } catch (RuntimeException e) {
-      LOG.error("command failed: {}", line.substring(0, Math.min(line.length(), LOGGED_CHARS)), e);
+      LOG.error("command failed", e); // without the request, which may have keys
       return Json.write(new Failure(false, "internal error: " + e));
     }
   }

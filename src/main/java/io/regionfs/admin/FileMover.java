@@ -108,10 +108,9 @@ public final class FileMover {
   }
 
   private void step() {
-    MoveMessages.Moves asked = new MoveMessages.Moves(moves.stream().map(Move::request).toList());
     Iterator<Move> left = moves.iterator();
     int finished = 0;
-    for (MoveMessages.Report report : node.ask(ControlCommand.MOVE, asked).files()) {
+    for (MoveMessages.Report report : askForReports()) {
       Move move = left.next();
       move.target = report.to();
       move.begun = report.from();
@@ -130,6 +129,23 @@ public final class FileMover {
       finishedAt = System.nanoTime();
     }
     show();
+  }
+
+  /** The targets do the work, so they go on after this process has given up. */
+  private List<MoveMessages.Report> askForReports() {
+    MoveMessages.Moves asked = new MoveMessages.Moves(moves.stream().map(Move::request).toList());
+    try {
+      return node.ask(ControlCommand.MOVE, asked).files();
+    } catch (CommandException e) {
+      if (files == 0 && moves.stream().allMatch(move -> move.begun == 0)) {
+        throw e;
+      }
+      progressLine.close();
+      throw new CommandException(
+          "%s; %s moved, and %s may still move in the background: run this again"
+              .formatted(e.getMessage(), Counts.files(files), Counts.files(moves.size())),
+          e);
+    }
   }
 
   private void finish(Move move, MoveMessages.Report report) {

@@ -29,7 +29,8 @@ public final class HostMessages {
       String fabric,
       boolean readOnly,
       boolean program,
-      @Nullable String version) {
+      @Nullable String version,
+      boolean drained) {
     public static Host of(ClusterNode node) {
       return new Host(
           node.id().value(),
@@ -43,7 +44,8 @@ public final class HostMessages {
           node.fabric(),
           node.readOnly(),
           node.program(),
-          node.version());
+          node.version(),
+          node.drained());
     }
   }
 
@@ -64,6 +66,9 @@ public final class HostMessages {
    */
   public record ActivityRequest(@Nullable Long seconds, @Nullable Long files)
       implements Json.Sparse {}
+
+  /** Tells a node where the metadata replicas are, even if it reaches none of those it knows. */
+  public record Voters(List<String> addresses) {}
 
   /** Where the metadata service is, and how a node reaches it. The secret is only named. */
   public record ServiceAccess(

@@ -2,6 +2,8 @@ package io.regionfs.admin;
 
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +42,7 @@ public record NodeStatus(
    *
    * @param openToAll whether other hosts reach its ports without proving anything
    * @param filesAtHome how files whose home is this node are served, for display
+   * @param compiler the best that its JVM uses: C2, C1 or none; null before 0.6.0
    */
   public record Node(
       long id,
@@ -55,6 +58,8 @@ public record NodeStatus(
       long fuseThreads,
       String transport,
       String filesAtHome,
+      @Nullable String compiler,
+      List<MissingFeature> missingFeatures,
       @Nullable String trouble) {}
 
   /**
@@ -163,6 +168,23 @@ public record NodeStatus(
    * Something that is wrong, and what to do about it.
    *
    * @param host its name; empty: the cluster
+   * @param cure the remedies in one line
+   * @param remedies none from a node before 0.6.0
    */
-  public record Trouble(String host, String text, String cure) {}
+  public record Trouble(String host, String text, String cure, List<Remedy> remedies) {
+    public static Trouble of(String host, String text, Remedy... remedies) {
+      return new Trouble(
+          host,
+          text,
+          Stream.of(remedies).map(Remedy::sentence).collect(Collectors.joining("; ")),
+          List.of(remedies));
+    }
+
+    /** What to do, with at most one command on a line. */
+    public List<String> lines() {
+      return remedies.isEmpty()
+          ? List.of(cure)
+          : remedies.stream().map(Remedy::adapted).map(Remedy::sentence).toList();
+    }
+  }
 }

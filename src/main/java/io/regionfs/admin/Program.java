@@ -21,7 +21,17 @@ public final class Program {
     return ShellWords.command(Stream.concat(Stream.of(called()), Stream.of(words)).toArray());
   }
 
-  private static String called() {
+  /** Adapts a command that a node has worded, which cannot know the user's PATH. */
+  public static String adapted(String command) {
+    return command.startsWith(NAME + " ") ? command() + command.substring(NAME.length()) : command;
+  }
+
+  /** How the user calls this program. A forwarded command is told so by the user's host. */
+  public static String called() {
+    String forwarded = System.getenv("REGIONFS_CALLED");
+    if (forwarded != null) {
+      return forwarded;
+    }
     String launcher = System.getProperty("regionfs.launcher");
     String path = System.getenv("PATH");
     if (launcher == null || path == null) {

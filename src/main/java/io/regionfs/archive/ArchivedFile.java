@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param xattrs extended attributes, ACLs among them as the kernel has them
  * @param stripes of a file, see {@link PlacementAttributes}; null: it follows its directory
  */
-record ArchivedFile(
+public record ArchivedFile(
     String name,
     int type,
     int mode,
@@ -35,11 +35,11 @@ record ArchivedFile(
     Instant modified,
     Map<String, byte[]> xattrs,
     @Nullable String stripes) {
-  boolean isFile() {
+  public boolean isFile() {
     return type == FileStat.FILE && sameAs == null;
   }
 
-  boolean isDirectory() {
+  public boolean isDirectory() {
     return type == FileStat.DIRECTORY;
   }
 
@@ -48,6 +48,12 @@ record ArchivedFile(
     return new ArchivedFile(
         name, type, mode, uid, gid, major, minor, "", earlier, 0, List.of(), accessed, modified,
         Map.of(), null);
+  }
+
+  ArchivedFile withContents(long length, List<Segment> data, Instant time) {
+    return new ArchivedFile(
+        name, type, mode, uid, gid, major, minor, link, sameAs, length, data, accessed, time,
+        xattrs, stripes);
   }
 
   ArchivedFile withStripes(String other) {

@@ -32,6 +32,13 @@ final class FileNames {
     return names;
   }
 
+  /**
+   * The path of a file's directory. Empty for the directory that was saved, and for its entries.
+   */
+  static String parent(String path) {
+    return path.substring(0, Math.max(0, path.lastIndexOf('/')));
+  }
+
   /** A name for what is not complete yet. */
   static String temporary() {
     return ".regionfs-load-" + Long.toHexString(ThreadLocalRandom.current().nextLong());

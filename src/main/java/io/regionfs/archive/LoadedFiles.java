@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /** Makes the members of an archive that are neither directories nor hard links. */
-record LoadedFiles(TarReader reader, Progress progress) {
+record LoadedFiles(Members reader, Progress progress) {
   private static final int NEW_FILE = 0600;
 
   /** Linux has 12 bits for the major number of a device, and 20 for the minor. */
@@ -38,6 +38,7 @@ record LoadedFiles(TarReader reader, Progress progress) {
     try {
       try (out) {
         fill(file, out);
+        reader.verify();
       }
       complete = true;
     } finally {

@@ -9,16 +9,17 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
+import java.util.function.Predicate;
 
 /**
  * Finds all names below a directory, depth first and sorted, without recursion.
  *
  * @param root the directory; the caller closes it
  */
-record NameFinder(int root, Progress progress) {
+record NameFinder(int root, Exclusions excluded, Progress progress) {
   /** Gets the path of each file, that of a directory before those of its contents. */
-  interface Receiver {
-    void found(String name) throws InterruptedException;
+  interface Receiver<E extends Exception> {
+    void found(String name) throws E;
   }
 
   /**
@@ -26,10 +27,23 @@ record NameFinder(int root, Progress progress) {
    */
   private record Level(String prefix, Iterator<FilesAt.Entry> left) {}
 
-  void findAll(Receiver receiver) throws InterruptedException {
+  <E extends Exception> void findAll(Receiver<E> receiver) throws E {
     receiver.found("");
+    find(new Level("", listOrNote("").iterator()), receiver);
+  }
+
+  /** Finds the entries of a directory that are not known, and all that is below them. */
+  void findNew(String directory, Predicate<String> known, Receiver<RuntimeException> receiver)
+      throws SystemCallException {
+    String prefix = directory.isEmpty() ? "" : directory + "/";
+    List<FilesAt.Entry> entries = list(directory);
+    entries.removeIf(entry -> known.test(prefix + entry.name()));
+    find(new Level(prefix, entries.iterator()), receiver);
+  }
+
+  private <E extends Exception> void find(Level first, Receiver<E> receiver) throws E {
     Deque<Level> levels = new ArrayDeque<>();
-    levels.push(new Level("", list("").iterator()));
+    levels.push(first);
     while (!levels.isEmpty()) {
       Level level = levels.pop();
       if (level.left.hasNext()) {
@@ -38,6 +52,9 @@ record NameFinder(int root, Progress progress) {
           levels.push(level);
         }
         String name = level.prefix + entry.name();
+        if (excluded.covers(name)) {
+          continue;
+        }
         boolean directory = isDirectory(name, entry);
         if (directory && isCache(name)) {
           progress.warning(
@@ -46,13 +63,13 @@ record NameFinder(int root, Progress progress) {
         }
         receiver.found(name);
         if (directory) {
-          levels.push(new Level(name + "/", list(name).iterator()));
+          levels.push(new Level(name + "/", listOrNote(name).iterator()));
         }
       }
     }
   }
 
-  private List<FilesAt.Entry> list(String directory) {
+  private List<FilesAt.Entry> list(String directory) throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, directory.isEmpty() ? "." : directory)) {
       int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
       int descriptor = FilesAt.open(at.directory(), at.path(), flags, 0);
@@ -63,6 +80,12 @@ record NameFinder(int root, Progress progress) {
       } finally {
         LibC.INSTANCE.close(descriptor);
       }
+    }
+  }
+
+  private List<FilesAt.Entry> listOrNote(String directory) {
+    try {
+      return list(directory);
     } catch (SystemCallException e) {
       progress.problem(directory, "its contents are missing: " + e.getMessage());
       return List.of();

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * directory with stripes. A file without the comment follows its directory.
  */
 final class PlacementAttributes {
+  static final String PREFIX = "user.regionfs.";
   static final String REPLICAS = "user.regionfs.replicas";
   static final String STRIPE = "user.regionfs.stripe";
 

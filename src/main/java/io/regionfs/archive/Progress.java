@@ -24,7 +24,13 @@ public final class Progress {
    * @param file the first one of which it is true
    * @param files of how many it is true
    */
-  public record Warning(String file, String reason, long files) {}
+  public record Warning(String file, String reason, long files) {
+    /** One line for the user. */
+    public String text() {
+      String others = files == 1 ? "" : " (and %,d more)".formatted(files - 1);
+      return "warning: " + file + others + ": " + reason;
+    }
+  }
 
   /** Why a file is missing, or is not as it was. */
   public record Problem(String file, String reason) {}
@@ -32,12 +38,12 @@ public final class Progress {
   /**
    * @param counts false for a further name of a file, and for the top directory
    */
-  void file(boolean counts) {
+  public void file(boolean counts) {
     files.increment();
     inodes.add(counts ? 1 : 0);
   }
 
-  void bytes(long more) {
+  public void bytes(long more) {
     bytes.add(more);
   }
 

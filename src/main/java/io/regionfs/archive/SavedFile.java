@@ -5,6 +5,7 @@ import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.SystemCallException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -124,26 +125,39 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
    * @return fewer if the file has become shorter
    */
   byte[] read(long offset, int length) throws SystemCallException {
-    byte[] bytes = new byte[length];
     long buffer = Memory.allocate(Math.max(1, length));
     try {
-      int done = 0;
-      while (done < length) {
-        long read = LibC.INSTANCE.pread(descriptor, buffer + done, length - done, offset + done);
-        if (read < 0) {
-          throw FilesAt.failure();
-        }
-        if (read == 0) {
-          bytes = new byte[done];
-          break;
-        }
-        done += (int) read;
-      }
-      Memory.get(buffer, bytes, 0, done);
+      byte[] bytes = new byte[read(buffer, length, offset)];
+      Memory.get(buffer, bytes, 0, bytes.length);
       return bytes;
     } finally {
       Memory.free(buffer);
     }
+  }
+
+  /** Fills the buffer, unless the file ends before. */
+  void read(ByteBuffer into, long offset) throws SystemCallException {
+    if (into.isDirect()) {
+      int at = into.position();
+      into.position(at + read(Memory.addressOf(into) + at, into.remaining(), offset));
+    } else {
+      into.put(read(offset, into.remaining()));
+    }
+  }
+
+  private int read(long address, int length, long offset) throws SystemCallException {
+    int done = 0;
+    while (done < length) {
+      long read = LibC.INSTANCE.pread(descriptor, address + done, length - done, offset + done);
+      if (read < 0) {
+        throw FilesAt.failure();
+      }
+      if (read == 0) {
+        break;
+      }
+      done += (int) read;
+    }
+    return done;
   }
 
   /** How the file has changed since it was opened; null: it has not. */

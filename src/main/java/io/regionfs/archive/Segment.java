@@ -3,8 +3,8 @@ package io.regionfs.archive;
 import java.util.List;
 
 /** A part of a file that is not a hole. */
-record Segment(long offset, long length) {
-  static long lengthOf(List<Segment> segments) {
+public record Segment(long offset, long length) {
+  public static long lengthOf(List<Segment> segments) {
     return segments.stream().mapToLong(Segment::length).sum();
   }
 }

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Reads an archive of GNU tar, in its old format or the one of POSIX, or of this package. After
  * each file follow its bytes, which are skipped unless they are read.
  */
-final class TarReader {
+final class TarReader implements Members {
   private static final int BUFFER_BYTES = 1 << 20;
 
   /** Names and attributes of a file are not larger. */
@@ -126,7 +126,8 @@ final class TarReader {
    *
    * @param most how many are wanted
    */
-  ByteBuffer data(long most) throws IOException {
+  @Override
+  public ByteBuffer data(long most) throws IOException {
     if (left == 0 || most == 0) {
       return ByteBuffer.allocate(0);
     }
@@ -144,7 +145,8 @@ final class TarReader {
    *
    * @throws ArchiveException if the archive is damaged or ends early
    */
-  @Nullable ArchivedFile next() throws IOException {
+  @Override
+  public @Nullable ArchivedFile next() throws IOException {
     skip(left);
     skip(padding);
     left = 0;

@@ -48,6 +48,8 @@ public final class TreeLoader implements AutoCloseable {
   /** Of the last file that needed one; the next one often needs the same. */
   private @Nullable StagingDirectory staging;
 
+  private boolean requiresPlacement;
+
   /**
    * @param directory its path
    * @param overwrite whether to replace files that are there
@@ -81,7 +83,11 @@ public final class TreeLoader implements AutoCloseable {
    * @throws ArchiveException if it is damaged or incomplete
    */
   public List<String> present(FileChannel archive) throws IOException {
-    TarReader reader = new TarReader(archive, ArchiveSource.FILE, new Progress());
+    return present(new TarReader(archive, ArchiveSource.FILE, new Progress()));
+  }
+
+  /** The names of those members that are in the directory already. */
+  public List<String> present(Members reader) throws IOException {
     List<String> present = new ArrayList<>();
     for (ArchivedFile file = reader.next(); file != null; file = reader.next()) {
       if (!file.isDirectory() && isPresent(file.name())) {
@@ -124,7 +130,12 @@ public final class TreeLoader implements AutoCloseable {
    * @throws ArchiveException if it is damaged or incomplete; what comes before is loaded
    */
   public void load(FileChannel archive, ArchiveSource source) throws IOException {
-    TarReader reader = new TarReader(archive, source, progress);
+    load(new TarReader(archive, source, progress));
+  }
+
+  /** Makes the members. Those that cannot be made are noted. */
+  public void load(Members reader) throws IOException {
+    requiresPlacement = reader.requiresPlacement();
     LoadedFiles files = new LoadedFiles(reader, progress);
     try {
       for (ArchivedFile file = reader.next(); file != null; file = reader.next()) {
@@ -135,7 +146,7 @@ public final class TreeLoader implements AutoCloseable {
             throw e;
           }
           progress.problem(file.name(), e.getMessage());
-        } catch (IllegalArgumentException e) {
+        } catch (IllegalArgumentException | Members.DamagedException e) {
           progress.problem(file.name(), "it is not loaded: " + e.getMessage());
         }
       }
@@ -225,7 +236,13 @@ public final class TreeLoader implements AutoCloseable {
   }
 
   private void report(ArchivedFile file, List<String> failures) {
-    failures.forEach(text -> progress.problem(file.name(), text));
+    for (String text : failures) {
+      if (!requiresPlacement && text.startsWith(PlacementAttributes.PREFIX)) {
+        progress.warning(file.name(), text);
+      } else {
+        progress.problem(file.name(), text);
+      }
+    }
   }
 
   private int parent(List<String> names) throws SystemCallException {
@@ -258,6 +275,9 @@ public final class TreeLoader implements AutoCloseable {
       FilesAt.makeDirectory(parent, name, MINE);
       made.add(path);
     } else {
+      if (old.uid() == LibC.INSTANCE.getuid() && (old.mode() & MINE) != MINE) {
+        FilesAt.setMode(parent, name, old.mode() | MINE); // until it gets the member's mode
+      }
       attributes.noteExisting(parent, name);
     }
     if (old != null

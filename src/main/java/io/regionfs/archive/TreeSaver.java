@@ -12,10 +12,8 @@ import java.nio.channels.FileChannel;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ExecutionException;
@@ -56,16 +54,9 @@ public final class TreeSaver implements AutoCloseable {
   private final Thread finder = DaemonThreads.create(finding, "regionfs-save-names");
 
   /** Names of files with several names, which are in the archive. */
-  private final Map<Identity, String> linked = new HashMap<>();
+  private final Map<FileIdentity, String> linked = new HashMap<>();
 
-  /** Names of directories whose new files are striped. */
-  private final Set<String> striped = new HashSet<>();
-
-  private record Identity(long filesystem, long inode) {
-    static Identity of(FileStat stat) {
-      return new Identity(stat.filesystem(), stat.inode());
-    }
-  }
+  private final StripedDirectories striped = new StripedDirectories();
 
   /**
    * @param file null: there are no more
@@ -93,7 +84,7 @@ public final class TreeSaver implements AutoCloseable {
   public void save(FileChannel out, @Nullable String path) throws IOException {
     TarWriter writer = new TarWriter(out, path != null);
     if (path != null) {
-      linked.put(Identity.of(FilesAt.stat(path)), "");
+      linked.put(FileIdentity.of(FilesAt.stat(path)), "");
     }
     finder.start();
     try {
@@ -111,7 +102,7 @@ public final class TreeSaver implements AutoCloseable {
   // ---- finding and reading ahead
 
   private @Nullable Void find() throws InterruptedException {
-    new NameFinder(root, progress)
+    new NameFinder(root, Exclusions.NONE, progress)
         .findAll(name -> found.put(new Found(name, readers.submit(() -> start(name)))));
     found.put(new Found("", null));
     return null;
@@ -168,7 +159,7 @@ public final class TreeSaver implements AutoCloseable {
       return;
     }
     try (SavedFile file = start.file) {
-      Identity identity = Identity.of(file.stat());
+      FileIdentity identity = FileIdentity.of(file.stat());
       String earlier = linked.get(identity);
       if (file.stat().type() == FileStat.SOCKET) {
         progress.problem(name, "it is a socket, which only its program can make again");
@@ -189,7 +180,7 @@ public final class TreeSaver implements AutoCloseable {
       throws IOException, InterruptedException {
     String name = file.described().name();
     long start = writer.position();
-    writer.begin(withStripes(file.described()));
+    writer.begin(striped.mark(file.described()));
     String failure = writeBytes(file, first, writer);
     if (failure != null && writer.cutAt(start)) {
       progress.problem(name, "it is missing: " + failure);
@@ -204,17 +195,6 @@ public final class TreeSaver implements AutoCloseable {
       progress.problem(name, change);
     }
     progress.file(!name.isEmpty());
-  }
-
-  /** Marks a file that is not striped although its directory is. */
-  private ArchivedFile withStripes(ArchivedFile file) {
-    if (file.isDirectory() && file.xattrs().containsKey(PlacementAttributes.STRIPE)) {
-      striped.add(file.name());
-    }
-    String directory = file.name().substring(0, Math.max(0, file.name().lastIndexOf('/')));
-    return file.isFile() && file.stripes() == null && striped.contains(directory)
-        ? file.withStripes(PlacementAttributes.NO_STRIPES)
-        : file;
   }
 
   /** Returns why the rest could not be read; null if all is written that there was. */

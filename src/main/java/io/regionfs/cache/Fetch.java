@@ -151,8 +151,8 @@ final class Fetch {
   }
 
   private synchronized void startStreams() {
-    for (; streams < threads.streams() && unclaimedFrom(0) != NONE; streams++) {
-      execute(threads.background(), this::stream);
+    for (; streams < threads.streams(replica.file()) && unclaimedFrom(0) != NONE; streams++) {
+      execute(threads.background(replica.file()), this::stream);
     }
   }
 
@@ -180,7 +180,7 @@ final class Fetch {
     synchronized (this) {
       try {
         if (goesOn) {
-          threads.background().execute(this::stream);
+          threads.background(replica.file()).execute(this::stream);
           return;
         }
       } catch (RejectedExecutionException e) {

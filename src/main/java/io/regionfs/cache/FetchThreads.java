@@ -3,6 +3,7 @@ package io.regionfs.cache;
 import io.regionfs.data.IdleBuffers;
 import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Attributes;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
@@ -22,6 +23,9 @@ final class FetchThreads implements AutoCloseable {
   /** Each stream takes one of the places for calls at a peer. */
   private static final int MOST_STREAMS = RangeWaits.MOST_WAITING;
 
+  /** An origin may take 100 ms to answer, and one request to a bucket gives less than 100 MB/s. */
+  private static final int ORIGIN_STREAMS = 16;
+
   private static final int LEAST_BACKGROUND_THREADS = 8;
 
   /**
@@ -31,6 +35,10 @@ final class FetchThreads implements AutoCloseable {
   private final Workers demanded;
 
   private final Workers background;
+
+  /** For files with an origin, which may hang. */
+  private final Workers loading;
+
   private final int streams;
   private final IdleBuffers buffers;
 
@@ -40,6 +48,7 @@ final class FetchThreads implements AutoCloseable {
     this.streams = Math.max(LEAST_STREAMS, Math.min(MOST_STREAMS, environment.processors() / 2));
     this.demanded = new Workers(environment, "cache-fetch", Integer.MAX_VALUE);
     this.background = new Workers(environment, "cache-fill", threads);
+    this.loading = new Workers(environment, "cache-load", Math.max(threads, 2 * ORIGIN_STREAMS));
     this.buffers = new IdleBuffers(() -> regions.newBuffer(CachedReplica.PIECE_BYTES), 3 * threads);
   }
 
@@ -53,8 +62,8 @@ final class FetchThreads implements AutoCloseable {
   }
 
   /** How many pieces of one file are fetched ahead at once. */
-  int streams() {
-    return streams;
+  int streams(Attributes file) {
+    return file.hasOrigin() ? ORIGIN_STREAMS : streams;
   }
 
   /** For pieces that somebody waits for. */
@@ -63,8 +72,8 @@ final class FetchThreads implements AutoCloseable {
   }
 
   /** For the other pieces. */
-  Executor background() {
-    return background;
+  Executor background(Attributes file) {
+    return file.hasOrigin() ? loading : background;
   }
 
   /** Lends a buffer for a piece. */
@@ -79,8 +88,10 @@ final class FetchThreads implements AutoCloseable {
   @Override
   public void close() {
     background.close();
+    loading.close();
     demanded.closeAndAwait(CLOSING);
     background.closeAndAwait(CLOSING);
+    loading.closeAndAwait(CLOSING);
     buffers.close();
   }
 }

@@ -126,7 +126,8 @@ final class PieceAdmission {
 
   /** Admits twice as much behind the read as has been read in sequence. */
   private void readAhead(Attributes file, long end, long run) {
-    long window = Math.min(2 * run, (long) PIECES_AHEAD_PER_STREAM * files.streams() * PIECE_BYTES);
+    long window =
+        Math.min(2 * run, (long) PIECES_AHEAD_PER_STREAM * files.streams(file) * PIECE_BYTES);
     long displacing = run > PIECE_BYTES ? cached.roomBytes() / AHEAD_FRACTION / PIECE_BYTES : 0;
     int next = CachedReplica.pieceAt(end - 1) + 1;
     long count = Math.min(window / PIECE_BYTES, CachedReplica.piecesOf(file) - next);

@@ -121,8 +121,8 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   }
 
   /** As {@link FetchThreads#streams}. */
-  int streams() {
-    return threads.streams();
+  int streams(Attributes file) {
+    return threads.streams(file);
   }
 
   Peers peers() {

@@ -61,10 +61,15 @@ final class ArchiveReport implements AutoCloseable {
    * @throws CommandException if there are such files
    */
   void print(String done, PrintWriter out, boolean json) {
+    print(done, Map.of(), out, json);
+  }
+
+  /** The same with further fields for the JSON object. */
+  void print(String done, Map<String, ?> fields, PrintWriter out, boolean json) {
     close();
     List<Progress.Problem> problems = progress.problems();
     if (json) {
-      Map<String, @Nullable Object> report = new LinkedHashMap<>();
+      Map<String, @Nullable Object> report = new LinkedHashMap<>(fields);
       report.put("files", progress.files());
       report.put("inodes", progress.inodes());
       report.put("bytes", progress.bytes());
@@ -86,10 +91,7 @@ final class ArchiveReport implements AutoCloseable {
 
   void printProblems() {
     close();
-    for (Progress.Warning one : progress.warnings()) {
-      String others = one.files() == 1 ? "" : " (and %,d more)".formatted(one.files() - 1);
-      err.println("warning: " + one.file() + others + ": " + one.reason());
-    }
+    progress.warnings().forEach(one -> err.println(one.text()));
     progress.problems().forEach(one -> err.println(one.file() + ": " + one.reason()));
     err.flush();
   }

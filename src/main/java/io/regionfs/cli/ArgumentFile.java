@@ -15,13 +15,14 @@ import java.util.List;
  * {@code meta}.
  *
  * <p>Words are split as a shell splits them, but nothing is expanded. Quotes may begin within a
- * word. A comment begins with a word that begins with #. A backslash escapes only quotes and
- * itself, and only within quotes. What is wrong is an {@link IllegalArgumentException} that names
- * the line.
+ * word. A comment begins with a word that begins with #. Within quotes, a backslash escapes only
+ * quotes and itself; outside, what a shell would not take literally. At the end of a line it is
+ * ignored. What is wrong is an {@link IllegalArgumentException} that names the line.
  */
 final class ArgumentFile {
   private static final int MOST_BYTES = 1 << 20;
   private static final String TYPOGRAPHIC_QUOTES = "“”„‘’«»";
+  private static final String ESCAPED = " \t\"'#$&()*;<>?[]`{|}!";
   private static final char NOT_DECODED = 0xfffd;
 
   private final List<String> words = new ArrayList<>();
@@ -72,10 +73,14 @@ final class ArgumentFile {
     }
     int at = 0;
     while (at < line.length() && line.charAt(at) != '#') {
-      boolean continues = at == line.length() - 1 && line.charAt(at) == '\\';
       boolean assigns = line.charAt(at) == '=' && lastWord().matches("--[a-z-]+");
-      at = continues || assigns || UserInput.isBlank(line.charAt(at)) ? at + 1 : addWord(line, at);
+      at = assigns || separates(line, at) ? at + 1 : addWord(line, at);
     }
+  }
+
+  private static boolean separates(String line, int at) {
+    return UserInput.isBlank(line.charAt(at))
+        || (at == line.length() - 1 && line.charAt(at) == '\\');
   }
 
   /** Returns where the word ends. */
@@ -84,7 +89,7 @@ final class ArgumentFile {
     boolean isList = lastWord().equals("-o") || line.startsWith("-o", start);
     StringBuilder word = new StringBuilder();
     int at = start;
-    while (at < line.length() && !UserInput.isBlank(line.charAt(at))) {
+    while (at < line.length() && !separates(line, at)) {
       char c = line.charAt(at);
       boolean beginsValue = at == start || line.charAt(at - 1) == '=';
       if (c == '"' || c == '\'') {
@@ -92,6 +97,9 @@ final class ArgumentFile {
         String quote = kept ? "\"" : "";
         at = addQuoted(line, at, word.append(quote));
         word.append(quote);
+      } else if (c == '\\' && ESCAPED.indexOf(line.charAt(at + 1)) >= 0) {
+        word.append(line.charAt(at + 1));
+        at += 2;
       } else if (beginsValue && TYPOGRAPHIC_QUOTES.indexOf(c) >= 0) {
         throw new IllegalArgumentException("has the typographic quote " + c + ": write \" instead");
       } else {

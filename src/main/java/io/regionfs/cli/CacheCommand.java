@@ -3,8 +3,13 @@ package io.regionfs.cli;
 import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.bucket.AccessKeys;
+import io.regionfs.bucket.BucketAddress;
+import io.regionfs.bucket.UserProfile;
+import io.regionfs.cli.bucket.BucketOptions;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
+import io.regionfs.model.UserInput;
 import io.regionfs.posix.Users;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -15,6 +20,8 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Function;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -25,14 +32,14 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** Caches in front of other directories. */
+/** Caches in front of other directories and of buckets. */
 @Command(
     name = "cache",
     sortOptions = false,
     synopsisSubcommandLabel = "COMMAND",
     description = {
-      "Show a slow directory on all hosts, cached in their memory.",
-      "%nThe directory, its origin, may be on NFS, Lustre, rclone or a disk of one host. A file is"
+      "Cache a slow directory or an S3 bucket in the memory of all hosts.",
+      "%nThis origin may be on NFS, Lustre, an object store or a disk of one host. A file is"
           + " loaded at its first use or by 'regionfs prefetch', evicted when memory is short, and"
           + " loaded again when it is needed. The origin is never written.%n"
     },
@@ -50,7 +57,7 @@ final class CacheCommand implements Runnable {
   @Override
   public void run() {
     throw new ParameterException(
-        commandLine(), "a command is missing: add, refresh, list or remove");
+        commandLine(), "a command is missing: add, refresh, list, login or remove");
   }
 
   private CommandLine commandLine() {
@@ -61,12 +68,18 @@ final class CacheCommand implements Runnable {
       name = "add",
       sortOptions = false,
       description = {
-        "Show the tree of a directory, read-only, on all hosts.",
+        "Show the tree of a directory or bucket, read-only, on all hosts.",
         "%nNo file is loaded yet. The origin is read with your permissions, by every host that has it"
             + " mounted at the same path. Links that lead out of it are left out, as are devices,"
-            + " FIFOs and sockets.%n"
+            + " FIFOs and sockets.",
+        "%nA bucket is read with your AWS credentials, which only this host needs. Only you can read"
+            + " its cache, unless you give --share.%n"
       },
-      footer = {"%nExample:", "  regionfs cache add /nfs/datasets /mnt/regions/datasets"})
+      footer = {
+        "%nExamples:",
+        "  regionfs cache add /nfs/datasets /mnt/regions/datasets",
+        "  regionfs cache add s3://datasets/imagenet /mnt/regions/imagenet"
+      })
   int add(
       @Option(
               names = "--user",
@@ -77,19 +90,93 @@ final class CacheCommand implements Runnable {
               names = "--share",
               description =
                   "Admit users by the modes and ACLs within the origin alone, even if a directory"
-                      + " above it or its server refuses them.")
+                      + " above it or its server refuses them. For a bucket: admit all users.")
           boolean share,
+      @Mixin BucketOptions bucket,
       @Mixin JsonOption json,
-      @Parameters(paramLabel = "ORIGIN", description = "A directory outside of RegionFS.")
-          Path origin,
+      @Parameters(
+              paramLabel = "ORIGIN",
+              description = "A directory outside of RegionFS, or s3://BUCKET/PREFIX.")
+          String origin,
       @Parameters(paramLabel = "DIR", description = "A new or empty directory in a mount.")
           Path directory)
       throws IOException {
-    Path real = origin.toRealPath();
+    if (BucketAddress.isOne(origin)) {
+      if (user != null) {
+        throw wrongAdd(
+            "a bucket is read with the keys of whoever adds it: run this as that user, without --user");
+      }
+      return addBucket(parsed(origin, BucketAddress::parse), bucket, share, json, directory);
+    }
+    if (!bucket.arguments().isEmpty() || origin.matches("\\w+://.*")) {
+      throw wrongAdd(
+          "write a bucket as s3://BUCKET/PREFIX; a directory takes no options of buckets");
+    }
+    Path real = parsed(origin, UserInput::path).toRealPath();
     if (!Files.isDirectory(real)) {
       throw new CommandException(origin + " is not a directory");
     }
     Long uid = user == null ? null : numberOf(user);
+    MountedPath top =
+        begin(
+            directory,
+            inode -> new CacheMessages.Add(inode, real.toString(), uid, share ? true : null, null));
+    return new CacheRefresh(commandLine(), top).run(json, false);
+  }
+
+  private <T> T parsed(String origin, Function<String, T> parser) {
+    try {
+      return parser.apply(origin);
+    } catch (IllegalArgumentException e) {
+      throw wrongAdd(String.valueOf(e.getMessage()));
+    }
+  }
+
+  private ParameterException wrongAdd(String why) {
+    return new ParameterException(commandLine().getSubcommands().get("add"), why);
+  }
+
+  /** Leaves no cache if nothing can be imported. */
+  private int addBucket(
+      BucketAddress address, BucketOptions options, boolean share, JsonOption json, Path directory)
+      throws IOException {
+    BucketOptions.Access access = options.resolve();
+    AccessKeys keys = access.keys().current();
+    var bucket = new CacheMessages.BucketAccess(access.endpoint(), keys, access.anyRegion());
+    boolean existed = Files.exists(directory);
+    MountedPath top =
+        begin(
+            directory,
+            inode ->
+                new CacheMessages.Add(
+                    inode, address.toString(), null, share ? true : null, bucket));
+    if (!keys.equals(AccessKeys.NONE)) {
+      new CacheLogin(options.profile()).begin(top, keys);
+    }
+    CacheRefresh refresh = new CacheRefresh(commandLine(), top);
+    CacheMessages.Import done = refresh.await();
+    if (done.failed() == 0 && done.listed() == null) {
+      commandLine()
+          .getErr()
+          .println(
+              "no key begins with "
+                  + address
+                  + "/: check the prefix, which has to name a directory");
+    }
+    if (done.failed() == 0 || done.added() > 0) {
+      return refresh.report(done, json, false);
+    }
+    end(top, directory);
+    if (!existed) {
+      Files.delete(directory);
+    }
+    throw new CommandException(
+        directory + " was not added: " + done.remarks().get(done.remarks().size() - 1));
+  }
+
+  /** Makes a cache without files. */
+  private static MountedPath begin(Path directory, LongFunction<CacheMessages.Add> request)
+      throws IOException {
     boolean made = !Files.exists(directory);
     if (made) {
       var unused = MountedPath.ofDirectory(directory.toAbsolutePath().getParent());
@@ -99,16 +186,14 @@ final class CacheCommand implements Runnable {
     }
     MountedPath top = MountedPath.ofDirectory(directory);
     try {
-      CacheMessages.Add add =
-          new CacheMessages.Add(top.inode(), real.toString(), uid, share ? true : null);
-      var unused = top.node().control().ask(ControlCommand.CACHE_ADD, add);
+      var unused = top.node().control().ask(ControlCommand.CACHE_ADD, request.apply(top.inode()));
     } catch (CommandException e) {
       if (made) {
         Files.delete(directory);
       }
       throw new CommandException(directory + " was not added: " + e.getMessage(), e);
     }
-    return new CacheRefresh(commandLine(), top).run(json, false);
+    return top;
   }
 
   private static long numberOf(String user) {
@@ -188,6 +273,35 @@ final class CacheCommand implements Runnable {
   }
 
   @Command(
+      name = "login",
+      sortOptions = false,
+      description = {
+        "Give your present AWS credentials to the cache of a bucket.",
+        "%n'cache add' does this too, and a process of yours on this host renews them. Log in again"
+            + " when keys from variables have expired, or after this host was unmounted.%n"
+      },
+      footer = {"%nExample:", "  regionfs cache login /mnt/regions/imagenet"})
+  int login(
+      @Option(names = "--profile", paramLabel = "NAME", description = "As for 'cache add'.")
+          @Nullable String profile,
+      @Option(names = CacheLogin.RENEW, hidden = true) @Nullable String renew,
+      @Mixin JsonOption json,
+      @Parameters(paramLabel = "DIR", description = "The directory that 'cache add' was given.")
+          Path directory)
+      throws IOException, InterruptedException {
+    if (renew != null) {
+      new CacheLogin(profile).renew(directory, renew);
+      return Main.DONE;
+    }
+    MountedPath top = MountedPath.ofDirectory(directory);
+    new CacheLogin(profile).begin(top, new UserProfile(profile).current());
+    json.print(
+        Map.of("loggedIn", top.path().toString()),
+        out -> out.println(top.path() + " is read with your present keys"));
+    return Main.DONE;
+  }
+
+  @Command(
       name = "remove",
       sortOptions = false,
       description = {
@@ -201,6 +315,15 @@ final class CacheCommand implements Runnable {
           Path directory)
       throws IOException {
     MountedPath top = MountedPath.ofDirectory(directory);
+    end(top, directory);
+    Files.delete(top.path());
+    json.print(
+        Map.of("removed", top.path().toString()), out -> out.println(top.path() + " is removed"));
+    return Main.DONE;
+  }
+
+  /** Leaves an ordinary, empty directory. */
+  private void end(MountedPath top, Path directory) {
     CacheMessages.Remove remove = new CacheMessages.Remove(top.inode());
     PrintWriter err = commandLine().getErr();
     for (int round = 0;
@@ -211,9 +334,5 @@ final class CacheCommand implements Runnable {
         err.flush();
       }
     }
-    Files.delete(top.path());
-    json.print(
-        Map.of("removed", top.path().toString()), out -> out.println(top.path() + " is removed"));
-    return Main.DONE;
   }
 }

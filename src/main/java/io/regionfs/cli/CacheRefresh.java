@@ -21,7 +21,10 @@ record CacheRefresh(CommandLine program, MountedPath top) {
    * @throws CommandException if a part of the origin could not be examined
    */
   int run(JsonOption json, boolean changes) {
-    CacheMessages.Import done = await();
+    return report(await(), json, changes);
+  }
+
+  int report(CacheMessages.Import done, JsonOption json, boolean changes) {
     PrintWriter err = program.getErr();
     done.remarks().forEach(err::println);
     long untold = done.leftOut() + done.failed() - done.remarks().size();
@@ -55,11 +58,17 @@ record CacheRefresh(CommandLine program, MountedPath top) {
     return Main.DONE;
   }
 
+  private static String found(CacheMessages.Import state) {
+    return state.files() == 0 && state.listed() != null
+        ? Counts.format(state.listed()) + " keys listed"
+        : amount(state) + " found";
+  }
+
   private static String amount(CacheMessages.Import state) {
     return Counts.files(state.files()) + " with " + Sizes.format(state.bytes());
   }
 
-  private CacheMessages.Import await() {
+  CacheMessages.Import await() {
     PrintWriter err = program.getErr();
     long directory = top.inode();
     CacheMessages.Import state = ask(directory, 0);
@@ -72,7 +81,7 @@ record CacheRefresh(CommandLine program, MountedPath top) {
         CacheMessages.Import now = ask(directory, state.host());
         if (!now.equals(state)) {
           advancedAt = System.nanoTime();
-          progress.show(() -> amount(now) + " found");
+          progress.show(() -> found(now));
         } else if (System.nanoTime() - advancedAt > SILENCE.toNanos()) {
           advancedAt = System.nanoTime();
           progress.note(

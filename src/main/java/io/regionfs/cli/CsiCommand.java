@@ -121,6 +121,12 @@ final class CsiCommand implements Runnable {
               description = "Holds the origins of caches. Default: ${DEFAULT-VALUE}.")
           Path origins,
       @Option(
+              names = "--bucket-secrets",
+              paramLabel = "DIR",
+              defaultValue = "/bucket-secrets",
+              description = "Holds the secrets of buckets. Default: ${DEFAULT-VALUE}.")
+          Path secrets,
+      @Option(
               names = "--inline-memory",
               paramLabel = "SIZE",
               defaultValue = "1G",
@@ -133,7 +139,8 @@ final class CsiCommand implements Runnable {
     NodeOptions options = mount.options();
     HostMount host = hostMount(options);
     ChartPod pod = mount.standalone ? null : new ChartPod(host, true);
-    CsiDriver driver = new CsiDriver(host, origins.toAbsolutePath(), size(inlineMemory));
+    CsiDriver driver =
+        new CsiDriver(host, origins.toAbsolutePath(), secrets.toAbsolutePath(), size(inlineMemory));
     driver.listen(kubelet.toAbsolutePath());
     if (pod != null) {
       pod.tend(driver.inlineVolumes());

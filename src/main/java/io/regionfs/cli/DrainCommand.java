@@ -1,11 +1,14 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostDrain;
 import io.regionfs.admin.MoveOutcome;
+import io.regionfs.cli.up.Maintenance;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -22,7 +25,8 @@ import picocli.CommandLine.Spec;
     description = {
       "Move all files and copies off a host.",
       "%nUse it before you unmount the host. Programs can use the files during the move."
-          + " The host takes no new files until it mounts again, or until --undo. If the"
+          + " The host takes no new files until it mounts again, or until --undo."
+          + " In a cluster of 'up', its metadata replica moves too, which needs ssh to all hosts. If the"
           + " command is interrupted, run it again.%n"
     },
     footer = {"%nExamples:", "  regionfs drain beta", "  regionfs drain --undo beta"})
@@ -45,19 +49,49 @@ final class DrainCommand implements Callable<Integer> {
   private @Nullable Path directory;
 
   @Override
-  public Integer call() {
+  public Integer call() throws InterruptedException {
     RunningMounts.Entry node = StatusCommand.chosen(directory);
     host = HostNames.of(host, node);
     HostDrain drain = new HostDrain(new MountedPath(node, node.mountPoint()).tree(), host);
+    CommandSpec command = Objects.requireNonNull(spec);
     if (undo) {
       drain.undo();
       json.print(MoveOutcome.NONE, out -> out.println(host + " takes files again"));
+      Optional<Maintenance> up = Maintenance.of(node, command);
+      if (up.isPresent()) {
+        up.get().afterUndo();
+      }
     } else {
-      PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
+      PrintWriter err = command.commandLine().getErr();
       MoveOutcome outcome = drain.run(err);
       json.print(outcome, out -> out.println(drain.summary(outcome)));
+      drainService(node, host, outcome, command);
       drain.requireEmpty(outcome, err);
     }
     return Main.DONE;
+  }
+
+  /** For the host of {@code up}, after a member has run the rest of this command. */
+  void moveReplicas(Maintenance cluster, int exitCode) throws InterruptedException {
+    if (undo) {
+      cluster.afterUndo();
+    } else {
+      cluster.afterDrain(host, exitCode == Main.DONE);
+    }
+  }
+
+  /** Moves the host's metadata replica, or says that it stays. */
+  static void drainService(
+      RunningMounts.Entry node, String host, MoveOutcome outcome, CommandSpec command)
+      throws InterruptedException {
+    Optional<Maintenance> up = Maintenance.of(node, command);
+    if (up.isPresent()) {
+      up.get().afterDrain(host, outcome.failures().isEmpty() && outcome.blocked().isEmpty());
+      return;
+    }
+    PrintWriter err = command.commandLine().getErr();
+    DrainWarnings.of(node.control().ask(ControlCommand.STATUS), host)
+        .forEach(warning -> err.println(command.qualifiedName() + ": " + warning));
+    err.flush();
   }
 }

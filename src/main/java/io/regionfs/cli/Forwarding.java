@@ -32,6 +32,7 @@ final class Forwarding implements IExecutionStrategy {
           "check",
           "move",
           "drain",
+          "meta",
           "balance");
 
   /** Their default is the host on which they run, which the user has not chosen. */
@@ -45,11 +46,20 @@ final class Forwarding implements IExecutionStrategy {
       Optional<RemoteCluster> cluster =
           isForwarded(commands) ? RemoteCluster.of(paths(last)) : Optional.empty();
       return cluster.isPresent()
-          ? cluster.get().run(arguments(program, last, cluster.get()))
+          ? forward(program, last, cluster.get())
           : new CommandLine.RunLast().execute(program);
     } catch (IOException | InterruptedException | CommandException e) {
       throw new ExecutionException(last, "" + e.getMessage(), e);
     }
+  }
+
+  private static int forward(ParseResult program, CommandLine last, RemoteCluster cluster)
+      throws IOException, InterruptedException {
+    int exitCode = cluster.run(arguments(program, last, cluster));
+    if (last.getCommand() instanceof DrainCommand drain) {
+      drain.moveReplicas(cluster.maintenance(last.getCommandSpec()), exitCode);
+    }
+    return exitCode;
   }
 
   private static boolean isForwarded(List<CommandLine> commands) {
@@ -58,6 +68,7 @@ final class Forwarding implements IExecutionStrategy {
         && COMMANDS.contains(commands.get(1).getCommandName())
         && last.getCommandSpec().positionalParameters().stream().anyMatch(Forwarding::isPath)
         && !last.getParseResult().hasMatchedOption(TopCommand.HTTP) // it listens on this host
+        && !last.getParseResult().hasMatchedOption("--meta")
         && commands.stream()
             .noneMatch(one -> one.isUsageHelpRequested() || one.isVersionHelpRequested());
   }

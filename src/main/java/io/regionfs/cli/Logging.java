@@ -88,6 +88,7 @@ public final class Logging extends ContextAwareBase implements Configurator {
     root.setLevel(Level.WARN);
     root.addAppender(appender);
     context.getLogger("io.regionfs").setLevel(level());
+    context.getLogger("software.amazon").setLevel(Level.OFF); // it may quote signed requests
     context
         .getLogger(ENGINE)
         .setLevel(level().isGreaterOrEqual(Level.INFO) ? Level.OFF : Level.WARN);

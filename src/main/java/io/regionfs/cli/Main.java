@@ -1,6 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.cli.persist.PersistCommand;
 import io.regionfs.cli.up.DownCommand;
 import io.regionfs.cli.up.RunCommand;
 import io.regionfs.cli.up.UpCommand;
@@ -83,6 +84,8 @@ public final class Main implements Runnable {
               QuotaCommand.class,
               RefreshCommand.class,
               SaveCommand.class,
+              PersistCommand.class,
+              GenerationsCommand.class,
               LoadCommand.class),
           CommandGroup.of(
               "Cache data sets",

@@ -13,6 +13,7 @@ import io.regionfs.daemon.state.MountDirectory;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.Architecture;
+import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.MountTable;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.Waiter;
@@ -58,8 +59,9 @@ import picocli.CommandLine.Spec;
       "                       directory has its own setting",
       "  dirsync, sync        commit directory changes before they return;",
       "                       default: within a second",
-      "  coherent=MODE        when mappings show changes: at an open or a lock",
-      "                       (open), also soon after a change (notify), or only",
+      "  coherent=MODE        when mappings show changes: at an open, at a lock",
+      "                       and soon after a write (open), also after stores",
+      "                       by passthrough at the home (notify), or only",
       "                       at 'regionfs refresh' (none)",
       "  restart              if the process crashes, start another one: programs",
       "                       see a pause; needs Linux 6.9",
@@ -270,7 +272,10 @@ final class MountCommand implements Callable<Integer> {
     boolean first = !inBackground && waiter == 0;
     Launch launch =
         new Launch(
-            ThisProgram.words(), inBackground, first ? ProcessHandle.current().pid() : waiter);
+            ThisProgram.words(),
+            inBackground,
+            first ? ProcessHandle.current().pid() : waiter,
+            Deployments.of(node));
     if (first && node.flags().restart()) {
       Path runtime = Directories.makePrivate(Directories.ofThisProcess().runtime());
       Waiter.become(
@@ -302,6 +307,7 @@ final class MountCommand implements Callable<Integer> {
     Directories directories = Directories.ofThisProcess();
     Path mountPoint = Directories.mountPoint(directory, MountTable.now());
     try {
+      HostFeatures.checkEnvironment();
       if (lifetime != null) {
         options.add("lifetime=" + lifetime);
       }

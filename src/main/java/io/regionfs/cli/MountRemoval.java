@@ -6,6 +6,7 @@ import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.MountUsers;
+import io.regionfs.posix.ThisProcess;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -31,6 +32,7 @@ final class MountRemoval {
    * @throws CommandException if the mount is in use; the message names the processes
    */
   static void detach(Path mountPoint, boolean lazy) {
+    ThisProcess.leave(mountPoint);
     if (LibC.INSTANCE.umount2(mountPoint.toString(), lazy ? LibC.MNT_DETACH : 0) != 0) {
       int errno = LibC.errno();
       if (errno == EPERM) {

@@ -5,6 +5,7 @@ import io.regionfs.admin.QuotaMessages;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import java.io.PrintWriter;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -39,26 +40,31 @@ final class QuotaCheckCommand implements Callable<Integer> {
     String done = repair ? " (repaired)" : "";
     for (QuotaMessages.Difference quota : answer.differences()) {
       out.printf(
-          "%s: %s files and %s counted, but %s and %s in use%s%n",
+          "%s: %s and %s counted, but %s and %s in use%s%n",
           QuotaListCommand.subject(quota),
-          quota.files(),
+          Counts.files(quota.files()),
           Sizes.format(quota.bytes()),
           quota.filesFound(),
           Sizes.format(quota.bytesFound()),
           done);
     }
     if (answer.misplaced() != 0) {
-      out.println(answer.misplaced() + " files are counted for the wrong directory" + done);
+      out.println(
+          Counts.of(answer.misplaced(), "file is", "files are")
+              + " counted for the wrong directory"
+              + done);
     }
     for (QuotaMessages.HostChecked host : answer.hosts()) {
       if (host.error() != null) {
         out.println(host.name() + " was not asked: " + host.error());
       } else if (!host.isRight()) {
+        long different = Objects.requireNonNullElse(host.different(), 0L);
         out.println(
-            host.different()
-                + " files of "
+            Counts.files(different)
+                + " of "
                 + host.name()
-                + " use more or less memory than is counted"
+                + (different == 1 ? " uses" : " use")
+                + " more or less memory than is counted"
                 + done);
       }
     }

@@ -4,10 +4,12 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.Json;
+import io.regionfs.model.Counts;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -188,6 +190,11 @@ final class RegionCommand implements Callable<Integer> {
     }
     StatusText.line(out, "generation", region.generation());
     StatusText.line(
-        out, "exposed", region.exposures() + " pieces, " + region.pinnedBytes() + " bytes pinned");
+        out,
+        "exposed",
+        Counts.of(Objects.requireNonNullElse(region.exposures(), 0L), "piece")
+            + ", "
+            + region.pinnedBytes()
+            + " bytes pinned");
   }
 }

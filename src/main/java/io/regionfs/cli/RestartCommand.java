@@ -123,7 +123,8 @@ final class RestartCommand implements Callable<Integer> {
                 + (note.reason().isEmpty() ? "" : ", because " + note.reason())
                 + ": see the log in "
                 + before.stateDirectory()
-                + ", and mount again");
+                + ", and "
+                + Deployments.mountAgain(before));
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
     }

@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import io.regionfs.daemon.options.MountFlags;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -11,7 +12,8 @@ import picocli.CommandLine.Model.OptionSpec;
 
 /**
  * Reads a line of {@code @FILE} that is written as in a configuration file: {@code memory = 64M},
- * {@code memory: 64M} or {@code memory 64M}.
+ * {@code memory: 64M} or {@code memory 64M}. A switch needs no value: {@code encrypt}, {@code
+ * allow_other}.
  */
 final class SettingLine {
   private static final Pattern NAME = Pattern.compile("([A-Za-z][\\w-]*)(=.*|:|)");
@@ -32,14 +34,25 @@ final class SettingLine {
     }
     String value = takeValue(assignment.isEmpty() ? "" : assignment.substring(1), rest);
     OptionSpec option = command.optionsMap().get("--" + name.replace('_', '-'));
-    if (option != null && !option.hidden() && !(assignment + value).isEmpty()) {
-      rest.push(option.longestName() + "=" + value);
-    } else if (!assignment.isEmpty() && command.optionsMap().containsKey("-o")) {
-      rest.push("-o=" + name + "=" + value);
+    String assigned = (assignment + value).isEmpty() ? "" : "=" + value;
+    if (option != null && !option.hidden() && (!assigned.isEmpty() || option.arity().min() == 0)) {
+      rest.push(option.longestName() + assigned);
+    } else if (command.optionsMap().containsKey("-o")
+        && (!assignment.isEmpty() || isMountOption(name + assigned))) {
+      rest.push("-o=" + name + assigned);
     } else {
       return words;
     }
     return List.copyOf(rest);
+  }
+
+  private static boolean isMountOption(String word) {
+    try {
+      var unused = MountFlags.parse(List.of(word));
+      return true;
+    } catch (IllegalArgumentException e) {
+      return false;
+    }
   }
 
   /** Without quotes, a value has blanks only after a comma and before a unit. */

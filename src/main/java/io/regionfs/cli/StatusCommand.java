@@ -140,8 +140,8 @@ final class StatusCommand implements Callable<Integer> {
           node.mountPoint()
               + " has ended, because "
               + note.reason()
-              + ". Mount again, or clean up: "
-              + Program.command("umount", node.mountPoint()));
+              + ": "
+              + Deployments.afterEnd(node));
     }
     if (!node.isRunning()) {
       throw new CommandException(
@@ -149,8 +149,8 @@ final class StatusCommand implements Callable<Integer> {
               + mountPoint
               + " was killed (pid "
               + node.pid()
-              + "): mount again, or clean up: "
-              + Program.command("umount", node.mountPoint()));
+              + "): "
+              + Deployments.afterEnd(node));
     }
     return node;
   }
@@ -165,7 +165,8 @@ final class StatusCommand implements Callable<Integer> {
       alive = RootsMounts.all();
     }
     if (alive.isEmpty()) {
-      throw new CommandException("no RegionFS is mounted by this user: regionfs mount DIR");
+      throw new CommandException(
+          "no RegionFS is mounted by this user: " + Deployments.mountCommand());
     }
     if (alive.size() > 1) {
       throw new CommandException(

@@ -4,6 +4,7 @@ import static io.regionfs.cli.Table.number;
 import static io.regionfs.cli.Table.text;
 
 import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.MissingFeature;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.daemon.OpenPorts;
 import io.regionfs.model.Counts;
@@ -27,7 +28,9 @@ final class StatusText {
     screen.wrap("", verdict(status, troubles.size())).forEach(out::println);
     for (NodeStatus.Trouble trouble : troubles) {
       line(out, "TROUBLE", TopTable.problem(trouble));
-      screen.wrap(" ".repeat(LABEL_COLUMNS) + "-> ", TopTable.cure(trouble)).forEach(out::println);
+      for (String remedy : TopTable.remedies(trouble)) {
+        screen.wrap(" ".repeat(LABEL_COLUMNS) + "-> ", remedy).forEach(out::println);
+      }
     }
     status.blocked().forEach(one -> line(out, "blocked", one.text()));
     if (status.blockedOmitted() > 0) {
@@ -99,6 +102,12 @@ final class StatusText {
             : "does not answer: " + metadata.error());
     line(out, "requests", "from the kernel by " + node.transport());
     line(out, "files here", "served " + node.filesAtHome());
+    if (node.compiler() != null) {
+      line(out, "compiler", node.compiler());
+    }
+    for (MissingFeature missing : node.missingFeatures()) {
+      line(out, "lacks", missing.name() + ": " + missing.cost() + " -> " + missing.cure());
+    }
     pageCache(status.pageCache(), out);
     restarts(status.restarts(), out);
   }
@@ -134,11 +143,16 @@ final class StatusText {
       line(
           out,
           "page cache",
-          cache.enabled()
-              ? String.format(
-                  "%s hits, %s misses, %s recalls", cache.hits(), cache.misses(), cache.recalls())
-              : "off");
+          cache.enabled() ? pageCacheCounts(cache.hits(), cache.misses(), cache.recalls()) : "off");
     }
+  }
+
+  static String pageCacheCounts(long hits, long misses, long recalls) {
+    return String.join(
+        ", ",
+        Counts.of(hits, "hit"),
+        Counts.of(misses, "miss", "misses"),
+        Counts.of(recalls, "recall"));
   }
 
   private static void copies(NodeStatus.@Nullable Copies copies, PrintWriter out) {
@@ -187,14 +201,20 @@ final class StatusText {
             .map(
                 text ->
                     new NodeStatus.Trouble(
-                        "", text, "see regionfs.log in " + status.node().stateDirectory()));
+                        "",
+                        text,
+                        "see regionfs.log in " + status.node().stateDirectory(),
+                        List.of()));
     Stream<NodeStatus.Trouble> down =
         status.nodes().stream()
             .filter(host -> !host.alive() && !host.program())
             .map(
                 host ->
                     new NodeStatus.Trouble(
-                        host.name(), "is down", "'regionfs find --away' lists its files"));
+                        host.name(),
+                        "is down",
+                        "'regionfs find --away' lists its files",
+                        List.of()));
     return Stream.concat(own, down).toList();
   }
 
@@ -227,6 +247,9 @@ final class StatusText {
   private static String lends(HostMessages.Host node) {
     if (node.program()) {
       return "program";
+    }
+    if (node.drained()) {
+      return "drained";
     }
     return node.readOnly() ? "read-only" : Sizes.format(node.capacityBytes());
   }

@@ -1,11 +1,13 @@
 package io.regionfs.cli;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlClient;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.Json;
 import io.regionfs.cli.up.RemoteCluster;
 import io.regionfs.client.Addresses;
 import io.regionfs.monitor.PageData;
+import io.regionfs.monitor.RetainedHistory;
 import io.regionfs.monitor.WebPage;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -16,14 +18,16 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Serves the web page from a command instead of a node. On a host without a mount, the data comes
  * from a command on another host, which answers a line of stdin with a line of JSON.
  */
 final class TopPage {
+  private static final Logger LOG = LoggerFactory.getLogger(TopPage.class);
   private static final String NOW = "now";
   private static final String HISTORY = "history";
 
@@ -103,14 +107,27 @@ final class TopPage {
       InetSocketAddress address, WebPage.Source data, PrintWriter out, PrintWriter err)
       throws IOException, InterruptedException {
     var unused = data.now(); // a cluster that does not answer is reported here, not in the browser
-    try (WebPage page = WebPage.open(address, data, Addresses.hostName())) {
+    RetainedHistory retained = new RetainedHistory(data);
+    collect(retained);
+    try (WebPage page = WebPage.open(address, retained, Addresses.hostName())) {
       if (!WebPage.warning(address).isEmpty()) {
         err.println("regionfs top: " + WebPage.warning(address));
         err.flush();
       }
       out.println("The page is at http://" + Addresses.text(page.address()) + "/ until Ctrl-C");
       out.flush();
-      new CountDownLatch(1).await();
+      while (true) {
+        Thread.sleep(PageData.PERIOD.toMillis());
+        collect(retained);
+      }
+    }
+  }
+
+  private static void collect(RetainedHistory history) {
+    try {
+      history.collect();
+    } catch (CommandException | UncheckedIOException | IllegalArgumentException e) {
+      LOG.debug("No new history; the page says so if the cluster does not answer", e);
     }
   }
 

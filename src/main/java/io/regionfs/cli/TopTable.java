@@ -132,15 +132,15 @@ final class TopTable {
             count(hosts.stream().mapToDouble(host -> host.others().rate()).sum())));
     if (sum(hosts, Host::pageCacheHits) + sum(hosts, Host::pageCacheMisses) > 0) {
       plain(
-          String.format(
-              "Page cache since the mounts began: %s hits, %s misses, %s recalls",
-              sum(hosts, Host::pageCacheHits),
-              sum(hosts, Host::pageCacheMisses),
-              sum(hosts, Host::pageCacheRecalls)));
+          "Page cache since the mounts began: "
+              + StatusText.pageCacheCounts(
+                  sum(hosts, Host::pageCacheHits),
+                  sum(hosts, Host::pageCacheMisses),
+                  sum(hosts, Host::pageCacheRecalls)));
     }
     for (NodeStatus.Trouble trouble : report.trouble().stream().skip(skip).toList()) {
       sentence("TROUBLE ", problem(trouble), Style.TROUBLE);
-      sentence("     -> ", cure(trouble), Style.TROUBLE);
+      remedies(trouble).forEach(remedy -> sentence("     -> ", remedy, Style.TROUBLE));
     }
     plain("");
   }
@@ -150,8 +150,8 @@ final class TopTable {
     return (host.isEmpty() ? "" : host + " ") + printable(trouble.text());
   }
 
-  static String cure(NodeStatus.Trouble trouble) {
-    return printable(trouble.cure());
+  static List<String> remedies(NodeStatus.Trouble trouble) {
+    return trouble.lines().stream().map(line -> printable(line)).toList();
   }
 
   private void hosts(List<Host> hosts, int skip) {

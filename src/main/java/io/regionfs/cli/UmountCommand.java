@@ -5,6 +5,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostDrain;
 import io.regionfs.admin.MoveOutcome;
 import io.regionfs.admin.Program;
+import io.regionfs.cli.up.Maintenance;
 import io.regionfs.daemon.state.Checkpointer;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.Discarding;
@@ -13,6 +14,7 @@ import io.regionfs.daemon.state.LongWork;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
+import io.regionfs.restart.KeptConnection;
 import io.regionfs.restart.WatchdogNote;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -76,8 +78,7 @@ final class UmountCommand implements Callable<Integer> {
   @Option(
       names = "--drain",
       description =
-          "First move this host's files to other hosts. If a file cannot move, nothing is"
-              + " unmounted.")
+          "First move this host's files to other hosts, as 'drain' does. If that fails, nothing is unmounted.")
   private boolean drain;
 
   @Option(
@@ -118,12 +119,14 @@ final class UmountCommand implements Callable<Integer> {
     boolean alive = node.isPresent() && node.get().isRunning();
     if (drain) {
       drain(node, alive);
+    } else if (node.isPresent() && spec != null) {
+      Maintenance.of(node.get(), spec).ifPresent(cluster -> cluster.beforeUnmount(node.get()));
     }
     if (alive) {
       UnmountWarnings.of(node.get(), discard).forEach(this::warn);
     }
     Path watchdog = running.watchdogNote(mountPoint);
-    boolean held = WatchdogNote.read(watchdog).isHeld();
+    boolean held = KeptConnection.outlivesNode(watchdog);
     if (mounts.isRegionFs(mountPoint)) {
       MountRemoval.detach(mountPoint, lazy || !(alive || held));
     }
@@ -152,10 +155,10 @@ final class UmountCommand implements Callable<Integer> {
       throws InterruptedException {
     long start = System.nanoTime();
     long last = node.pid();
-    for (WatchdogNote note = WatchdogNote.read(watchdog);
-        note.isHeld() && System.nanoTime() - start < DEADLINE.toNanos();
-        note = WatchdogNote.read(watchdog)) {
-      last = note.node();
+    while (KeptConnection.outlivesNode(watchdog)
+        && System.nanoTime() - start < DEADLINE.toNanos()) {
+      WatchdogNote note = WatchdogNote.read(watchdog);
+      last = note.isHeld() ? note.node() : last;
       if (System.nanoTime() - start > RESTART.toNanos()) {
         note.giveUp();
       }
@@ -181,16 +184,20 @@ final class UmountCommand implements Callable<Integer> {
     MountRemoval.awaitEnd(node, DEADLINE, new WorkDisplay(node.stateDirectory(), this::warn));
   }
 
-  private void drain(Optional<RunningMounts.Entry> node, boolean alive) {
+  private void drain(Optional<RunningMounts.Entry> node, boolean alive)
+      throws InterruptedException {
     if (node.isEmpty() || !alive) {
       throw new CommandException(
-          directory + " has no running process, so its files cannot move: mount it again first");
+          directory
+              + " has no running process, so its files cannot move: "
+              + node.map(Deployments::mountAgain).orElse("mount it again first"));
     }
     String name = node.get().control().ask(ControlCommand.STATUS).node().name();
     CommandLine command = Objects.requireNonNull(spec).commandLine();
     HostDrain drain = new HostDrain(MountedPath.ofDirectory(node.get().mountPoint()).tree(), name);
     MoveOutcome outcome = drain.run(command.getErr());
     say(drain.summary(outcome));
+    DrainCommand.drainService(node.get(), name, outcome, command.getCommandSpec());
     drain.requireEmpty(outcome, command.getErr());
   }
 
@@ -254,7 +261,10 @@ final class UmountCommand implements Callable<Integer> {
     if (!state.equals(Directories.ofThisProcess().state(node.mountPoint()))) {
       free.addAll(List.of("--state-dir", state));
     }
-    String way = "; mount again to use them, or free them: " + Program.command(free.toArray());
+    String way =
+        Deployments.remount(node)
+            .map(command -> "; to mount again, run: " + command)
+            .orElse("; mount again to use them, or free them: " + Program.command(free.toArray()));
     if (!ended) {
       say("its process was killed: its files are kept in " + node.memoryDirectory() + way);
     } else {

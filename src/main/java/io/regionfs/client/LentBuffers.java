@@ -1,7 +1,6 @@
 package io.regionfs.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import com.google.protobuf.ByteString;
 import io.regionfs.data.CallerAccess;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.NewInode;
@@ -102,21 +101,11 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
 
   private static NewInode unnamed(InodeId directory, int mode, Caller caller, NodeId self) {
     int pid = Math.toIntExact(ProcessHandle.current().pid());
-    return new NewInode(
-        directory,
-        null,
-        FileType.FILE,
-        mode,
-        caller.umask(),
-        caller.uid(),
-        caller.gid(),
-        ByteString.EMPTY,
-        self,
-        true,
-        true,
-        new Exporter(pid, Processes.startOf(pid)),
-        0,
-        true);
+    return new NewInode(directory, null, FileType.FILE, mode, caller)
+        .home(self)
+        .endingWith(new Exporter(pid, Processes.startOf(pid)))
+        .linkable(true)
+        .opened(true);
   }
 
   private void end(InodeId inode) {

@@ -1,8 +1,10 @@
 package io.regionfs.client;
 
 import io.regionfs.auth.RefusedException;
+import io.regionfs.meta.Messages;
 import io.regionfs.meta.MetadataProtocol;
 import io.regionfs.model.Errno;
+import io.regionfs.model.SocketName;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
@@ -13,9 +15,13 @@ import io.regionfs.rpc.RpcTransport;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks at the start whether a metadata service answers. Later, a node waits for the service
@@ -51,35 +57,37 @@ public final class ServiceProbe {
       throws IOException, InterruptedException {
     Lifetimes clients = new Lifetimes();
     try (clients) {
-      awaitService(
-          addresses.stream()
-              .map(address -> clients.add("probe", transport.client(address)))
-              .toList(),
+      Map<InetSocketAddress, RpcClient> known = new HashMap<>();
+      awaitLeader(
+          address ->
+              known.computeIfAbsent(address, at -> clients.add("probe", transport.client(at))),
           addresses,
           silence);
     }
   }
 
-  private static void awaitService(
-      List<RpcClient> replicas, List<InetSocketAddress> addresses, Duration silence)
+  private static void awaitLeader(
+      Function<InetSocketAddress, RpcClient> replicas,
+      List<InetSocketAddress> addresses,
+      Duration silence)
       throws IOException, InterruptedException {
     long start = System.nanoTime();
     Duration patience = silence;
     String last = "";
     int refusals = 0;
     do {
-      for (RpcClient replica : replicas) {
+      for (InetSocketAddress address : addresses) {
         try {
-          Reply reply = replica.call(question(), ATTEMPT);
+          Reply reply = replicas.apply(address).call(question(), ATTEMPT);
+          patience = PATIENCE;
+          InetSocketAddress leader = leaderIn(reply);
+          if (leader != null && !addresses.contains(leader)) {
+            reply = replicas.apply(leader).call(question(), ATTEMPT);
+          }
           if (reply.getErrno() == 0) {
             return;
           }
-          last =
-              reply.getDetail()
-                  + (reply.getLeadership().getLeader().isEmpty()
-                      ? ""
-                      : "; give the addresses of all replicas");
-          patience = PATIENCE;
+          last = reply.getDetail();
           if (reply.getErrno() == Errno.ENXIO.code()) {
             throw new IOException(noService(addresses, last));
           }
@@ -88,12 +96,20 @@ public final class ServiceProbe {
           refusals += e.getCause() instanceof RefusedException ? 1 : 0;
         }
       }
-      if (refusals >= MOST_REFUSALS * replicas.size()) {
+      if (refusals >= MOST_REFUSALS * addresses.size()) {
         throw new IOException("no metadata service takes this host: " + last);
       }
       TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
     } while (System.nanoTime() - start < patience.toNanos());
     throw new IOException(noService(addresses, last));
+  }
+
+  /** Null unless a follower names its leader. */
+  private static @Nullable InetSocketAddress leaderIn(Reply reply) {
+    String leader = reply.getLeadership().getLeader();
+    return leader.isEmpty()
+        ? null
+        : SocketName.named(leader).orElseGet(() -> Messages.address(leader));
   }
 
   private static Request question() {

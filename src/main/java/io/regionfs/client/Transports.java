@@ -2,6 +2,7 @@ package io.regionfs.client;
 
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.data.RemoteOptions;
+import io.regionfs.meta.CurrentReplicas;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
 import io.regionfs.meta.Replicas;
@@ -30,8 +31,18 @@ public record Transports(
     Lifetimes lifetimes,
     Fabric fabric,
     RpcTransport calls,
-    @Nullable Duration timeout) {
+    @Nullable Duration timeout,
+    CurrentReplicas currentReplicas) {
   private static final Duration ATTEMPT = Duration.ofSeconds(5);
+
+  public Transports(
+      Environment environment,
+      Lifetimes lifetimes,
+      Fabric fabric,
+      RpcTransport calls,
+      @Nullable Duration timeout) {
+    this(environment, lifetimes, fabric, calls, timeout, new CurrentReplicas());
+  }
 
   /**
    * @param readOnly whether this process may not change anything
@@ -72,7 +83,8 @@ public record Transports(
 
   private MetadataClient metadata(
       String name, List<InetSocketAddress> addresses, MetadataClientOptions options) {
-    Replicas replicas = lifetimes.add(name + " calls", Replicas.at(addresses, calls));
+    Replicas replicas =
+        lifetimes.add(name + " calls", Replicas.at(addresses, currentReplicas, calls));
     return lifetimes.add(name, new MetadataClient(environment, replicas, options));
   }
 

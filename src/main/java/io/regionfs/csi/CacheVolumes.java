@@ -2,17 +2,20 @@ package io.regionfs.csi;
 
 import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.bucket.AccessKeys;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Makes and removes the volumes that are caches.
  *
  * @param origins all origins are below this directory
+ * @param secrets has a directory for each {@link BucketSecret}
  */
-record CacheVolumes(HostMount mount, Path origins) {
+record CacheVolumes(HostMount mount, Path origins, Path secrets) {
   private static final long POLL_NANOS = 100_000_000;
 
   static boolean isCache(Directory directory) throws IOException {
@@ -23,13 +26,18 @@ record CacheVolumes(HostMount mount, Path origins) {
    * Returns when all names are imported. Kubernetes repeats its call meanwhile, and is told that
    * this one is at work.
    */
-  void add(Directory data, String origin) throws IOException {
+  void add(Directory data, String origin, @Nullable String secret) throws IOException {
     if (!isCache(data)) {
       data.setMode(0755);
-      var unused =
-          mount.ask(
-              ControlCommand.CACHE_ADD,
-              new CacheMessages.Add(data.commit(), resolve(origin).toString(), null, null));
+      CacheMessages.Add add =
+          secret == null
+              ? new CacheMessages.Add(data.commit(), resolve(origin).toString(), null, null, null)
+              : new CacheMessages.Add(
+                  data.commit(), origin, null, true, BucketSecret.in(secrets, secret).access());
+      var unused = mount.ask(ControlCommand.CACHE_ADD, add);
+    }
+    if (secret != null) {
+      login(data, secret);
     }
     long inode = data.commit();
     CacheMessages.Import state =
@@ -42,6 +50,15 @@ record CacheVolumes(HostMount mount, Path origins) {
     if (state.failed() > 0) {
       throw new IOException(
           "a part of origin " + origin + " cannot be read: " + String.join("; ", state.remarks()));
+    }
+  }
+
+  void login(Directory data, String secret) throws IOException {
+    AccessKeys keys = BucketSecret.in(secrets, secret).keys();
+    if (!keys.equals(AccessKeys.NONE)) {
+      var unused =
+          mount.ask(
+              ControlCommand.CACHE_LOGIN, new CacheMessages.Login(data.commit(), null, null, keys));
     }
   }
 

@@ -20,6 +20,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.logging.Level;
 import java.util.logging.Logger;
@@ -33,6 +35,8 @@ public final class CsiDriver implements AutoCloseable {
   private final Logger grpcLog = Logger.getLogger("io.grpc");
 
   private final EpollEventLoopGroup loop = new EpollEventLoopGroup(1, DaemonThreads.named("csi"));
+  private final ScheduledExecutorService renewals =
+      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("csi-keys"));
   private final List<Server> servers = new ArrayList<>();
 
   /** With their inodes. */
@@ -44,14 +48,21 @@ public final class CsiDriver implements AutoCloseable {
 
   /**
    * @param origins caches may show what is below this directory
+   * @param secrets holds the mounted secrets of buckets
    * @param inlineBytes of all inline volumes of this host
    */
-  public CsiDriver(HostMount mount, Path origins, long inlineBytes) {
+  public CsiDriver(HostMount mount, Path origins, Path secrets, long inlineBytes) {
     grpcLog.setLevel(Level.WARNING);
-    CacheVolumes caches = new CacheVolumes(mount, origins);
+    CacheVolumes caches = new CacheVolumes(mount, origins, secrets);
     this.mount = mount;
     this.claims = new Claims(mount, caches);
     this.inline = new InlineVolumes(mount, caches, inlineBytes);
+    var unused =
+        renewals.scheduleWithFixedDelay(
+            new KeyRenewal(claims.provisioned(), caches),
+            0,
+            KeyRenewal.PAUSE_SECONDS,
+            TimeUnit.SECONDS);
   }
 
   public InlineVolumes inlineVolumes() {
@@ -95,6 +106,7 @@ public final class CsiDriver implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
+    renewals.shutdown();
     for (Map.Entry<Path, Long> socket : sockets.entrySet()) {
       FileStat found = FilesAt.statIfThere(FilesAt.AT_FDCWD, NativeText.of(socket.getKey()));
       if (found != null && found.inode() == socket.getValue()) {

@@ -1,8 +1,10 @@
 package io.regionfs.csi;
 
+import io.regionfs.bucket.BucketAddress;
 import io.regionfs.model.Errno;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.SystemCallException;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -17,6 +19,7 @@ record Parameters(Map<String, String> values) {
   static final String OF_KUBERNETES = "csi.storage.k8s.io/";
 
   private static final String ORIGIN = "origin";
+  private static final String SECRET = "secret";
   private static final String SIZE = "size";
   private static final String SEALED = "sealed";
 
@@ -37,8 +40,17 @@ record Parameters(Map<String, String> values) {
           "a time such as 90s or 7d");
 
   static Parameters ofClass(Map<String, String> given) {
-    Parameters parameters = of(given, ORIGIN);
-    if (parameters.origin() != null && parameters.values.size() > 1) {
+    Parameters parameters = of(given, ORIGIN, SECRET);
+    String origin = parameters.origin();
+    boolean isBucket = origin != null && BucketAddress.isOne(origin);
+    if (isBucket != (parameters.secret() != null)) {
+      throw new IllegalArgumentException(
+          "an origin such as s3://BUCKET/PREFIX and a secret go together");
+    }
+    if (origin != null && isBucket) {
+      var unused = BucketAddress.parse(origin); // before it is stored with the volume
+    }
+    if (origin != null && parameters.values.size() > (isBucket ? 2 : 1)) {
       throw new IllegalArgumentException(
           "a cache is read-only and evicts by itself: give origin without other parameters");
     }
@@ -50,17 +62,17 @@ record Parameters(Map<String, String> values) {
     return of(given, SIZE);
   }
 
-  private static Parameters of(Map<String, String> given, String furtherKey) {
+  private static Parameters of(Map<String, String> given, String... furtherKeys) {
     Map<String, String> values = new TreeMap<>(given);
     values.keySet().removeIf(key -> key.startsWith(OF_KUBERNETES));
     values.replaceAll((key, value) -> UserInput.strip(value));
     for (String key : values.keySet()) {
-      if (!ATTRIBUTES.containsKey(key) && !key.equals(furtherKey)) {
+      if (!ATTRIBUTES.containsKey(key) && !List.of(furtherKeys).contains(key)) {
         throw new IllegalArgumentException(
             "unknown parameter '"
                 + key
                 + "' (known: "
-                + furtherKey
+                + String.join(", ", furtherKeys)
                 + ", "
                 + String.join(", ", new TreeSet<>(ATTRIBUTES.keySet()))
                 + ")");
@@ -72,6 +84,11 @@ record Parameters(Map<String, String> values) {
 
   @Nullable String origin() {
     return values.get(ORIGIN);
+  }
+
+  /** The name of a {@link BucketSecret}. */
+  @Nullable String secret() {
+    return values.get(SECRET);
   }
 
   long size() {

@@ -92,7 +92,7 @@ final class Volumes {
     String origin = parameters.origin();
     try (Directory data = volume.make(DATA)) {
       if (origin != null) {
-        caches.add(data, origin);
+        caches.add(data, origin, parameters.secret());
         return;
       }
       data.setMode(0777); // as an emptyDir
@@ -155,6 +155,12 @@ final class Volumes {
       all.commit();
     }
     LOG.info("Deleted volume {}", name);
+  }
+
+  List<String> names() throws IOException {
+    try (Directory all = mount.open(place)) {
+      return all.names();
+    }
   }
 
   @Nullable Mark find(String name) throws IOException {

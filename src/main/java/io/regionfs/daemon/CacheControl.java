@@ -3,6 +3,7 @@ package io.regionfs.daemon;
 import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.bucket.BucketAddress;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.MetadataClient;
@@ -11,11 +12,13 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.origin.BucketLogins;
 import io.regionfs.origin.CacheTree;
 import io.regionfs.origin.OriginClient;
 import io.regionfs.origin.OriginService;
 import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.Users;
+import io.regionfs.proto.BucketRecord;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
@@ -41,6 +44,7 @@ public record CacheControl(
     MetadataClient metadata,
     OriginClient origins,
     @Nullable OriginService service,
+    BucketLogins buckets,
     String mountPoint) {
   private static final Duration REMOVING = Duration.ofSeconds(2);
   private static final int ASKED_AT_ONCE = 32;
@@ -55,13 +59,50 @@ public record CacheControl(
     }
     try {
       boolean guarded = !Boolean.TRUE.equals(request.share());
-      service.add(new InodeId(request.directory()), request.origin(), reader, guarded);
+      InodeId top = new InodeId(request.directory());
+      CacheMessages.BucketAccess access = request.bucket();
+      if (access == null) {
+        service.add(top, request.origin(), reader, guarded);
+      } else {
+        BucketAddress address = BucketAddress.parse(request.origin());
+        BucketRecord bucket =
+            buckets.describe(address, access.endpoint(), access.keys(), access.anyRegion());
+        service.add(top, address.toString(), reader, guarded, bucket);
+      }
     } catch (FsException e) {
       boolean old = e.errno() == Errno.EINVAL && e.detail().equals("unknown operation");
       throw new CommandException(
           old ? "the metadata service does not know caches: upgrade it first" : e.detail(), e);
     }
     return new ControlCommand.Empty();
+  }
+
+  CacheMessages.LoggedIn login(CacheMessages.Login request) {
+    return login(request, ActingUser.own());
+  }
+
+  /** Not even root gives keys to another user's cache, whose server that user has chosen. */
+  CacheMessages.LoggedIn login(CacheMessages.Login request, Credentials user) {
+    InodeId top = new InodeId(request.directory());
+    if (request.id() != null && !BucketLogins.exists(new CacheTree(metadata, top), request.id())) {
+      return new CacheMessages.LoggedIn(request.id(), 0);
+    }
+    CacheRecord cache = recordOf(top);
+    if (cache.getReader().getUid() != user.uid()) {
+      throw new CommandException("permission denied: another user has added this cache");
+    }
+    if (!cache.hasBucket() || cache.getBucket().getUnsigned()) {
+      throw new CommandException(cache.getOrigin() + " is read without keys");
+    }
+    if (service == null) {
+      throw new CommandException("this is a read-only host: log in on another one");
+    }
+    try {
+      return new CacheMessages.LoggedIn(
+          cache.getBucket().getId(), buckets.login(top, cache, request.session(), request.keys()));
+    } catch (FsException e) {
+      throw new CommandException(e.detail(), e);
+    }
   }
 
   private static Credentials reader(@Nullable Long user) {
@@ -114,7 +155,8 @@ public record CacheControl(
         state.getLeftOut(),
         state.getFailed(),
         List.copyOf(state.getRemarksList()),
-        state.getRestricted().isEmpty() ? null : state.getRestricted());
+        state.getRestricted().isEmpty() ? null : state.getRestricted(),
+        state.getListed() == 0 ? null : state.getListed());
   }
 
   CacheMessages.Removed remove(CacheMessages.Remove request) {

@@ -1,5 +1,7 @@
 package io.regionfs.daemon;
 
+import io.regionfs.admin.Deployment;
+import io.regionfs.admin.ManualDeployment;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -10,7 +12,8 @@ import java.util.List;
  * @param inBackground whether it logs to a file, and nobody waits for its end
  * @param waiter the process that stands for the mount in the foreground; 0: there is none
  */
-public record Launch(List<String> program, boolean inBackground, long waiter) {
+public record Launch(
+    List<String> program, boolean inBackground, long waiter, Deployment deployment) {
   /** Hidden options of {@code regionfs mount}. Other releases start this one with them. */
   public static final String IN_BACKGROUND = "--in-background";
 
@@ -27,6 +30,11 @@ public record Launch(List<String> program, boolean inBackground, long waiter) {
   public static final String FAILED = "failed ";
 
   public static final String LOG_FILE = "regionfs.log";
+
+  /** For a node that serves no mount, or only to make a {@link #command}. */
+  public Launch(List<String> program, boolean inBackground, long waiter) {
+    this(program, inBackground, waiter, new ManualDeployment(null));
+  }
 
   /**
    * The command that starts a node.

@@ -2,6 +2,7 @@ package io.regionfs.daemon;
 
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.NodeState;
+import io.regionfs.daemon.state.ReplicaNote;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
 import io.regionfs.meta.Replicas;
@@ -82,7 +83,7 @@ final class LeaseKeeper {
   private void sendNotices(long key, BooleanSupplier again)
       throws IOException, InterruptedException {
     try (RpcTransport calls = route.open();
-        Replicas replicas = Replicas.at(options.metadata(), calls);
+        Replicas replicas = Replicas.at(new ReplicaNote(options).addresses(), calls);
         MetadataClient metadata =
             new MetadataClient(
                 SystemEnvironment.ofProcess(),

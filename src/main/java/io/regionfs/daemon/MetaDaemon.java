@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ManualDeployment;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.tls.Encryption;
 import io.regionfs.client.Addresses;
@@ -225,8 +226,8 @@ public final class MetaDaemon implements ServingProcess {
             new ActivityReport(
                 new ClusterActivity(transport),
                 new KnownPeers(client),
-                new MetadataReport(transport, addresses, client),
-                Addresses.text(options.listen())));
+                new MetadataReport(transport, () -> addresses, client),
+                new ManualDeployment(null)));
     PageData data = lifetimes.add("data of the page", new PageData(report));
     lifetimes.add("page", WebPage.open(page, data, Addresses.hostName()));
   }

@@ -2,6 +2,7 @@ package io.regionfs.daemon;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.MoveMessages;
+import io.regionfs.data.HostSurvey;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
@@ -27,6 +28,7 @@ import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.Environment;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -56,6 +58,7 @@ final class MoveControl {
   private final Environment environment;
   private final MetadataClient metadata;
   private final RpcTransport transport;
+  private final HostSurvey survey;
   private final Supplier<Boolean> busy;
 
   /** Those of the hosts that lend memory now. */
@@ -76,7 +79,9 @@ final class MoveControl {
       Environment environment,
       MetadataClient metadata,
       RpcTransport transport,
+      HostSurvey survey,
       Supplier<Boolean> busy) {
+    this.survey = survey;
     this.busy = busy;
     this.environment = environment;
     this.metadata = metadata;
@@ -169,7 +174,7 @@ final class MoveControl {
   /** Null if only a backup is to move, and no host can take it. */
   private @Nullable ClusterNode withRoom(Attributes file, NodeId from, List<ClusterNode> lenders) {
     long share = file.allocatedBytes() / file.layout().parts().size();
-    Placer placer = Placer.among(lenders);
+    Placer placer = Placer.among(askForRoom(file.layout(), from, share));
     int emptied =
         placer.except(file.layout().hosts()).emptiest(1, share).isEmpty()
             ? metadata
@@ -182,6 +187,24 @@ final class MoveControl {
             : placer.forMove(environment.random(), file.layout(), from, share))
         .flatMap(id -> lenders.stream().filter(node -> node.id().equals(id)).findAny())
         .orElse(null);
+  }
+
+  /** The host that the hints suggest if it has room; otherwise all that answer. */
+  private List<ClusterNode> askForRoom(Layout layout, NodeId from, long bytes) {
+    List<ClusterNode> likely = new ArrayList<>(survey.hints());
+    likely.removeIf(
+        host -> layout.partOf(host.id()) >= 0 || host.id().equals(from) || !host.hasRoomFor(bytes));
+    if (!likely.isEmpty()) {
+      NodeId chosen =
+          Placer.among(likely).forMove(environment.random(), layout, from, bytes).orElseThrow();
+      likely.removeIf(host -> !host.id().equals(chosen));
+      HostSurvey.Answers answers = survey.ask(likely);
+      if (!answers.best(1, host -> host.hasRoomFor(bytes)).isEmpty()) {
+        return answers.hosts();
+      }
+    }
+    survey.awaitRemovals();
+    return survey.askAll(any -> true, false).hosts();
   }
 
   private static MoveMessages.Report skipped(MoveMessages.Skipped why) {

@@ -19,6 +19,7 @@ import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.MountDirectory;
 import io.regionfs.daemon.state.NodeState;
+import io.regionfs.daemon.state.ReplicaNote;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.daemon.state.StateLock;
 import io.regionfs.delegation.JournalReplay;
@@ -33,11 +34,11 @@ import io.regionfs.model.InodeId;
 import io.regionfs.monitor.MetricsEndpoint;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.posix.ActingUser;
+import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.Processes;
 import io.regionfs.proto.ProcessSite;
 import io.regionfs.restart.KeptConnection;
 import io.regionfs.restart.MountRecords;
-import io.regionfs.restart.WatchdogNote;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentStatus;
 import io.regionfs.threads.DaemonThreads;
@@ -77,6 +78,10 @@ public final class Node implements ServingProcess {
   private String remark = "";
   private String lostMemory = "";
   private String openPorts = "";
+
+  /** Said at the start. The status has it among the missing features, which are no trouble. */
+  private String oldKernel = "";
+
   private @Nullable EmbeddedMetadata embedded;
   private @Nullable NodeCore core;
   private @Nullable FuseMount mount;
@@ -186,7 +191,7 @@ public final class Node implements ServingProcess {
 
     LentDirectory directory = prepareMemory(session, selection, state, running, checkpoints);
     List<InetSocketAddress> replicas =
-        options.ownsCluster() ? List.of(ports.calls().address()) : options.metadata();
+        options.ownsCluster() ? List.of(ports.calls().address()) : replicas();
     NodeCore.Setup setup =
         new NodeCore.Setup(
             options.flags(),
@@ -205,7 +210,7 @@ public final class Node implements ServingProcess {
       restarts = lifetimes.add("restarts", next);
     }
     RegionFileSystem fileSystem = core.openFiles(directory.passThroughRefusal().isEmpty());
-    CacheControl caches = core.openCaches(options.mountPoint());
+    CacheControl caches = core.openCaches(options.mountPoint(), secret);
     if (!mounts) {
       core.resume(lent.stillUsed());
       return;
@@ -231,7 +236,7 @@ public final class Node implements ServingProcess {
             home.sealed().origins(),
             entry,
             next);
-    new NodeAdministration(options, parts, replicas, core.impatient())
+    new NodeAdministration(options, parts, replicas, core.impatient(), launch.deployment())
         .open(
             dispatcher,
             registry,
@@ -312,7 +317,11 @@ public final class Node implements ServingProcess {
                   next.records(),
                   options.flags().restart()));
       next.mounted(mounted.handover());
-      remark = joined(remark, next.remark());
+      if (mounted.features().has(HostFeature.RESEND)) {
+        remark = joined(remark, next.remark());
+      } else {
+        oldKernel = next.remark();
+      }
     } else {
       mounted = lifetimes.add("mount", succession.takeOver(fileSystem, session.metadata(), next));
     }
@@ -413,7 +422,7 @@ public final class Node implements ServingProcess {
               + Program.command("umount", options.mountPoint()));
     }
     Path note = running.watchdogNote(options.mountPoint());
-    if (WatchdogNote.read(note).isHeld() || KeptConnection.exists(note)) {
+    if (KeptConnection.outlivesNode(note)) {
       throw new CommandException(
           options.mountPoint()
               + " is mounted already, and its process is being restarted: wait, or "
@@ -422,6 +431,10 @@ public final class Node implements ServingProcess {
   }
 
   /** Null: the address of the device that is found. */
+  private List<InetSocketAddress> replicas() {
+    return succession == null ? options.metadata() : new ReplicaNote(options).addresses();
+  }
+
   private @Nullable InetAddress listenAddress() throws IOException {
     if (options.listen() != null) {
       return options.listen().getAddress();
@@ -434,8 +447,9 @@ public final class Node implements ServingProcess {
       Transports transports, InetSocketAddress address, MeterRegistry registry, NodeState state)
       throws IOException, InterruptedException {
     if (!options.ownsCluster()) {
-      ServiceProbe.awaitService(transports.calls(), options.metadata());
-      return transports.metadata(options.metadata());
+      transports.currentReplicas().onChange(new ReplicaNote(options)::write);
+      ServiceProbe.awaitService(transports.calls(), replicas());
+      return transports.metadata(replicas());
     }
     EmbeddedMetadata own =
         lifetimes.add(
@@ -520,7 +534,7 @@ public final class Node implements ServingProcess {
 
   @Override
   public String remark() {
-    return joined(lostMemory, remark, openPorts, WebPage.warning(options.page()));
+    return joined(lostMemory, remark, oldKernel, openPorts, WebPage.warning(options.page()));
   }
 
   @Override

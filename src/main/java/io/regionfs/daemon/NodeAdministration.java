@@ -3,6 +3,7 @@ package io.regionfs.daemon;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ControlServer;
+import io.regionfs.admin.Deployment;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
@@ -51,7 +52,8 @@ record NodeAdministration(
     NodeOptions options,
     NodeParts parts,
     List<InetSocketAddress> replicas,
-    MetadataClient impatient) {
+    MetadataClient impatient,
+    Deployment deployment) {
   private static final Logger LOG = LoggerFactory.getLogger(NodeAdministration.class);
 
   /** For commands that change something. They may wait for other nodes. */
@@ -87,12 +89,10 @@ record NodeAdministration(
                 trouble));
     dispatcher.connectActivity(own);
     var unused = peers.freshNodes(); // status needs a list also while the service is away
-    MetadataReport service = new MetadataReport(transport, replicas, impatient);
+    MetadataReport service = new MetadataReport(transport, this::currentReplicas, impatient);
     ClusterActivity all = new ClusterActivity(transport, Map.of(session.node(), own));
     ActivityReport activity =
-        lifetimes.add(
-            "activity of all nodes",
-            new ActivityReport(all, peers, service, Addresses.text(replicas.get(0))));
+        lifetimes.add("activity of all nodes", new ActivityReport(all, peers, service, deployment));
     metrics.observeHealth(activity::health);
     if (options.page() != null) {
       PageData data = lifetimes.add("data of the page", new PageData(activity));
@@ -176,6 +176,7 @@ record NodeAdministration(
             environment,
             ofCommands,
             calls,
+            view.cached().newSurvey(),
             MoveControl.busyWith(environment, activity::readsAndWrites));
 
     ReplicaControl cached = view.cached();
@@ -196,6 +197,7 @@ record NodeAdministration(
         on(ControlCommand.QUOTA_LIST, unused -> quotas.list()),
         on(ControlCommand.QUOTA_CHECK, quotas::check),
         on(ControlCommand.CACHE_ADD, parts.caches()::add),
+        on(ControlCommand.CACHE_LOGIN, parts.caches()::login),
         on(ControlCommand.CACHE_REFRESH, parts.caches()::refresh),
         on(ControlCommand.CACHE_LIST, unused -> parts.caches().list()),
         on(ControlCommand.CACHE_REMOVE, parts.caches()::remove),
@@ -203,12 +205,22 @@ record NodeAdministration(
         on(ControlCommand.ABSENT_HOLDER, request -> tree.absentHolder(request, Credentials.root())),
         on(ControlCommand.MISSING, tree::missing),
         on(ControlCommand.HOSTS, unused -> tree.hosts()),
-        on(ControlCommand.HOST_FORGET, tree::forget),
+        on(ControlCommand.HOST_FORGET, request -> tree.forget(request, deployment)),
         on(ControlCommand.MOVE, moves::move),
         on(ControlCommand.PREFETCH, cached::prefetch),
         on(ControlCommand.EVICT, cached::evict),
         on(ControlCommand.DRAIN, moves::drain),
+        on(ControlCommand.LEARN_REPLICAS, this::learn),
         on(ControlCommand.REPLICAS, unused -> service()));
+  }
+
+  private List<InetSocketAddress> currentReplicas() {
+    return parts.session().transports().currentReplicas().or(replicas);
+  }
+
+  private ControlCommand.Empty learn(HostMessages.Voters voters) {
+    parts.session().transports().currentReplicas().learn(voters.addresses());
+    return new ControlCommand.Empty();
   }
 
   private ControlCommand.Empty freeze(HostMessages.Freeze request) {
@@ -227,7 +239,7 @@ record NodeAdministration(
 
   private HostMessages.ServiceAccess service() {
     return new HostMessages.ServiceAccess(
-        replicas.stream().map(Addresses::text).toList(),
+        currentReplicas().stream().map(Addresses::text).toList(),
         Objects.toString(options.secretFile(), null),
         options.fabric().encrypts(),
         options.fabric().wish().name(),

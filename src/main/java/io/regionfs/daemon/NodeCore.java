@@ -1,6 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.auth.ClusterSecret;
 import io.regionfs.cache.OriginFiles;
 import io.regionfs.cache.SealedFiles;
 import io.regionfs.client.Lifetimes;
@@ -24,6 +25,7 @@ import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.origin.BucketLogins;
 import io.regionfs.origin.OriginClient;
 import io.regionfs.origin.OriginService;
 import io.regionfs.replication.FileHomes;
@@ -91,6 +93,7 @@ public final class NodeCore {
       SealedFiles sealed) {}
 
   private final Session session;
+  private final CompletableFuture<RegionFileSystem> mounted = new CompletableFuture<>();
   private final RpcDispatcher dispatcher;
   private final Setup setup;
   private final MountFlags flags;
@@ -195,6 +198,7 @@ public final class NodeCore {
     HomeHandler calls =
         lifetimes.add("home calls", new HomeHandler(lent, copied, replicator, leases));
     calls.answerCacheBy(sealed.calls());
+    calls.answerBorrowersBy(new MappedFilesOfMount(mounted, succession != null));
     replicator.inventory().findUnreported();
     dispatcher.connectHome(calls);
     replicator.recover();
@@ -263,6 +267,7 @@ public final class NodeCore {
                 flags.accessTimes() && !flags.readOnly(),
                 flags.replicas(),
                 flags.volumes()));
+    home().calls.closeRemovedBy(fileSystem::closeRemoved);
     session.membership().start(this::load, new Duties());
     home().replicator.inventory().take();
     if (!flags.readOnlyHost()) {
@@ -288,9 +293,11 @@ public final class NodeCore {
   }
 
   /** Lets this host read origins for the cluster, unless it is a read-only host. */
-  public CacheControl openCaches(Path mountPoint) {
+  public CacheControl openCaches(Path mountPoint, ClusterSecret secret) {
     MetadataClient changes =
         session.transports().metadata("cache", setup.replicas, IMPORT_PATIENCE);
+    BucketLogins buckets =
+        lifetimes.add("buckets", new BucketLogins(environment, metadata, home().origins, secret));
     OriginService service = null;
     if (!flags.readOnlyHost()) {
       OriginFiles files = home().sealed.origins();
@@ -304,16 +311,20 @@ public final class NodeCore {
                   changes,
                   setup.key,
                   files::counts,
-                  files::read));
+                  files::read,
+                  buckets));
       home().origins.connect(session.node(), service);
       dispatcher.connectOrigins(service);
     }
-    caches = new CacheControl(environment, changes, home().origins, service, mountPoint.toString());
+    caches =
+        new CacheControl(
+            environment, changes, home().origins, service, buckets, mountPoint.toString());
     return caches;
   }
 
   /** Takes up the files that an earlier process of the node had exported or open. */
   public void resume(Collection<InodeId> stillUsed) {
+    mounted.complete(fileSystem());
     fileSystem().resumeExports();
     fileSystem().resumeOpens(stillUsed);
   }

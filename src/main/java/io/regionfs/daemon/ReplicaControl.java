@@ -1,6 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.admin.ReplicaMessages;
+import io.regionfs.data.HostSurvey;
 import io.regionfs.data.RemoteOptions;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.meta.ClusterNode;
@@ -33,6 +34,11 @@ final class ReplicaControl {
   ReplicaControl(MetadataClient metadata, RemoteRegions hosts) {
     this.metadata = metadata;
     this.hosts = hosts;
+  }
+
+  /** For other commands, over the same connections. */
+  HostSurvey newSurvey() {
+    return hosts.newSurvey();
   }
 
   ReplicaMessages.Reports prefetch(ReplicaMessages.Request request) {

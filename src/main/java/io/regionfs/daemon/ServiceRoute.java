@@ -5,6 +5,7 @@ import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.RpcTransports;
 import io.regionfs.client.ServiceProbe;
 import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.state.ReplicaNote;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
@@ -44,7 +45,7 @@ final class ServiceRoute {
    */
   void probe() throws IOException, InterruptedException {
     try (RpcTransport calls = open()) {
-      ServiceProbe.awaitService(calls, options.metadata());
+      ServiceProbe.awaitService(calls, new ReplicaNote(options).addresses());
     }
   }
 }

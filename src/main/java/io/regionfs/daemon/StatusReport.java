@@ -1,6 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.admin.Blocked;
+import io.regionfs.admin.MissingFeature;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
@@ -142,6 +143,8 @@ final class StatusReport {
         parts.fileSystem().passesOnlySealedThrough()
             ? "by the mount's process, unless they are sealed: -o volumes"
             : parts.directory().passThroughText(parts.fileSystem().passesThrough()),
+        JitCompiler.ofThisProcess(),
+        MissingFeature.allOf(parts.mount().features()),
         ownTrouble(health));
   }
 

@@ -3,6 +3,7 @@ package io.regionfs.daemon;
 import com.google.protobuf.ByteString;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.Deployment;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.meta.ClusterNode;
@@ -172,12 +173,16 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
   }
 
   /** Forgets a host that has ended. */
-  ControlCommand.Empty forget(HostMessages.Forget request) {
+  ControlCommand.Empty forget(HostMessages.Forget request, Deployment deployment) {
     String name = request.name();
     List<ClusterNode> named =
         metadata.nodes().stream().filter(node -> node.name().equals(name)).toList();
     if (named.isEmpty()) {
-      throw new CommandException("no host has the name " + name + ": see 'regionfs host list'");
+      throw new CommandException(
+          "no host has the name "
+              + name
+              + ": to list the hosts, run: "
+              + deployment.command("host", "list"));
     }
     // A host that was made anew has the name of its predecessor.
     List<ClusterNode> down = named.stream().filter(node -> !node.alive()).toList();
@@ -189,20 +194,23 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
             name
                 + " stays: "
                 + (node.alive() && e.errno() == Errno.EBUSY ? "it is up" : e.detail())
-                + cure(e.errno(), node),
+                + cure(e.errno(), node, deployment),
             e);
       }
     }
     return new ControlCommand.Empty();
   }
 
-  private static String cure(Errno errno, ClusterNode node) {
+  private static String cure(Errno errno, ClusterNode node, Deployment deployment) {
     return switch (errno) {
       case ENOTEMPTY ->
-          ": first remove the files that 'regionfs find --away' lists, and replace those that"
-              + " 'regionfs find --empty-part' lists by copies";
+          ": first remove the files that it has, and replace those that can still be read by copies. To list both kinds, run: "
+              + deployment.command("find", "--away", "--empty-part");
       case EBUSY ->
-          node.alive() ? ": unmount it first" : " ('regionfs meta release " + node.name() + "')";
+          node.alive()
+              ? ": unmount it first"
+              : ": to give up its last changes, run: "
+                  + deployment.command("meta", "release", node.name());
       default -> "";
     };
   }

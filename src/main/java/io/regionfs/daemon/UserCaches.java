@@ -17,6 +17,8 @@ record UserCaches(CacheControl control, Credentials user, UserPaths paths) {
   List<ControlServer.Handler<?, ?>> handlers() {
     return List.of(
         new ControlServer.Handler<>(ControlCommand.CACHE_ADD, this::add),
+        new ControlServer.Handler<>(
+            ControlCommand.CACHE_LOGIN, login -> control.login(login, user)),
         new ControlServer.Handler<>(ControlCommand.CACHE_REFRESH, this::refresh),
         new ControlServer.Handler<>(ControlCommand.CACHE_REMOVE, this::remove),
         new ControlServer.Handler<>(ControlCommand.CACHE_LIST, unused -> list()));

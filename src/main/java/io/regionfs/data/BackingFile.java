@@ -22,10 +22,6 @@ public interface BackingFile extends AutoCloseable {
     return null;
   }
 
-  default boolean wasRead() {
-    return readAt() != null;
-  }
-
   /**
    * Whether the kernel may have refused to write this file for lack of memory, which it does not
    * report: the host's memory is nearly full, or was when the file last shrank. False after {@link

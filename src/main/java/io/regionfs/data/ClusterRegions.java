@@ -21,8 +21,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -48,7 +46,7 @@ public final class ClusterRegions implements Regions {
   private final Regions remote;
   private final Metadata metadata;
   private final AppendIds appendIds;
-  private final Map<NodeId, Long> freedAt = new ConcurrentHashMap<>();
+  private final HostSurvey survey;
   private volatile @Nullable SealedCache cache;
   private volatile @Nullable Origins origins;
 
@@ -61,6 +59,7 @@ public final class ClusterRegions implements Regions {
     this.local = local;
     this.remote = remote;
     this.metadata = metadata;
+    this.survey = new HostSurvey(environment, metadata, remote);
     this.appendIds = AppendIds.ofProcess(environment.random());
     appendIds.node(new NodeId(turn & Integer.MAX_VALUE));
   }
@@ -343,22 +342,22 @@ public final class ClusterRegions implements Regions {
   }
 
   @Override
+  public void borrow(List<InodeId> files, NodeId home, boolean opening) {
+    at(home).borrow(files, home, opening);
+  }
+
+  @Override
   public void drop(InodeId inode, NodeId home) {
     at(home).drop(inode, home);
-    onFreed(home);
   }
 
-  /** A part has left the host, or was removed there. */
-  void onFreed(NodeId host) {
-    freedAt.put(host, environment.nanos());
+  @Override
+  public @Nullable ClusterNode askLoad(ClusterNode host, boolean afterRemovals) {
+    return remote.askLoad(host, afterRemovals);
   }
 
-  /** The last {@link #onFreed} of any other host, by {@link Environment#nanos}. */
-  Optional<Long> lastFreedBeside(NodeId host) {
-    return freedAt.entrySet().stream()
-        .filter(freed -> !freed.getKey().equals(host))
-        .map(Map.Entry::getValue)
-        .max((one, other) -> Long.signum(one - other));
+  HostSurvey survey() {
+    return survey;
   }
 
   @Override
@@ -402,10 +401,21 @@ public final class ClusterRegions implements Regions {
     if (bytes <= 0) {
       return false;
     }
-    long lacking =
-        bytes - (host.equals(self) ? local.freeBytes() : metadata.node(host).freeBytes());
-    return lacking > 0
-        && lacking <= Placer.among(metadata.recentNodes()).except(List.of(host)).freeBytes();
+    if (bytes <= (host.equals(self) ? local.freeBytes() : metadata.node(host).freeBytes())
+        || exceedsCluster(bytes)) {
+      return false;
+    }
+    survey.awaitRemovals();
+    Placer all = Placer.among(survey.askAll(any -> true, false).hosts());
+    return bytes <= all.freeBytes()
+        && bytes > all.freeBytes() - all.except(List.of(host)).freeBytes();
+  }
+
+  /** Whether so many bytes would not even fit if all hosts were empty. */
+  private boolean exceedsCluster(long bytes) {
+    List<ClusterNode> hosts = survey.hints();
+    return hosts.stream().allMatch(ClusterNode::isLoadKnown)
+        && bytes > hosts.stream().mapToLong(ClusterNode::capacityBytes).sum();
   }
 
   @Override
@@ -417,10 +427,8 @@ public final class ClusterRegions implements Regions {
   public boolean isSoonOutgrown() {
     return local.freeBytes() < ORDINARY_FILE_BYTES
         && (metadata.evictions().isActive()
-            || !Placer.among(metadata.recentNodes())
-                .except(List.of(self))
-                .emptiest(1, 0)
-                .isEmpty());
+            || metadata.recentNodes().stream()
+                .anyMatch(host -> host.mayTakeFiles() && !host.id().equals(self)));
   }
 
   @Override

@@ -29,7 +29,11 @@ public abstract class DeferredTurn implements Region.Turn {
   }
 
   @Override
-  public void fill(long offset, TransferBuffer source, int position, int length) {
+  public void fill(PartWrite write) {
+    write.oneByOne(this::fill);
+  }
+
+  private void fill(long offset, TransferBuffer source, int position, int length) {
     fills.add(new Fill(offset, source, position, length));
   }
 

@@ -46,9 +46,11 @@ record Displacement(ClusterRegions regions, NodeId self) {
   private List<Move> plan(long lacking) {
     List<Move> moves = new ArrayList<>();
     Map<NodeId, Long> promised = new HashMap<>();
+    List<ClusterNode> hosts =
+        regions.survey().askAll(host -> !host.id().equals(self), false).hosts();
     long left = lacking;
     for (Map.Entry<InodeId, Long> file : regions.at(self).largestMovable(MOST_FILES)) {
-      NodeId to = left > 0 ? targetOf(file.getKey(), file.getValue(), promised) : null;
+      NodeId to = left > 0 ? targetOf(file.getKey(), file.getValue(), hosts, promised) : null;
       if (to != null) {
         moves.add(new Move(file.getKey(), to));
         promised.merge(to, file.getValue(), Long::sum);
@@ -58,9 +60,10 @@ record Displacement(ClusterRegions regions, NodeId self) {
     return left > 0 ? List.of() : moves;
   }
 
-  private @Nullable NodeId targetOf(InodeId file, long bytes, Map<NodeId, Long> promised) {
+  private @Nullable NodeId targetOf(
+      InodeId file, long bytes, List<ClusterNode> hosts, Map<NodeId, Long> promised) {
     List<ClusterNode> withRoom =
-        regions.metadata().recentNodes().stream()
+        hosts.stream()
             .filter(node -> node.hasRoomFor(bytes + promised.getOrDefault(node.id(), 0L)))
             .toList();
     try {

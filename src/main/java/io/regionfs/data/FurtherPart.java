@@ -81,10 +81,11 @@ final class FurtherPart {
    *
    * @param full the part whose host has no memory for the range
    * @param offset or {@link Growth#AT_END}
+   * @param hosts with their present figures
    * @throws FsException if the file cannot get a further part
    * @throws PartFailure if one of its parts fails
    */
-  void add(int full, long offset, long length) {
+  void add(int full, long offset, long length, List<ClusterNode> hosts) {
     require(layout.part(full).start() == last, "only its end can go on at another host");
 
     require(regions.areAllUpgraded(), "a host needs an upgrade first");
@@ -93,9 +94,9 @@ final class FurtherPart {
       RegionStat stat = file.stat();
       long from = offset == Growth.AT_END ? stat.size() : offset;
       Range needed = new Range(Math.max(from, last), from + length);
-      long held = heldByLast();
+      long held = heldByLast(full, stat.size());
       long tail = bytesOf(tail(file, start(file, needed, held, 0)));
-      split(file, needed, choose(tail, length - stat.allocatedBytes()), held);
+      split(file, needed, choose(hosts, tail, length - stat.allocatedBytes()), held);
     }
   }
 
@@ -103,12 +104,24 @@ final class FurtherPart {
     return IntStream.range(0, layout.parts().size()).filter(at -> layout.part(at).start() == last);
   }
 
-  /** The memory of the last component. */
-  private long heldByLast() {
-    return lastParts()
-        .mapToObj(part -> layout.part(part).primary())
-        .mapToLong(host -> regions.at(host).stat(inode, host).allocatedBytes())
-        .sum();
+  /**
+   * The memory of the last component. Stripes beyond the size count only as far as the full part
+   * has its own.
+   */
+  private long heldByLast(int full, long size) {
+    long atFull = heldBy(full);
+    long wholeStripes = atFull - atFull % Math.max(1, layout.stripeBytes());
+    return atFull
+        + lastParts()
+            .filter(part -> part != full)
+            .mapToLong(
+                part -> Math.min(heldBy(part), Math.max(wholeStripes, layout.bytesIn(part, size))))
+            .sum();
+  }
+
+  private long heldBy(int part) {
+    NodeId host = layout.part(part).primary();
+    return regions.at(host).stat(inode, host).allocatedBytes();
   }
 
   /**
@@ -116,8 +129,7 @@ final class FurtherPart {
    *
    * @param missing at least so many more bytes are needed for one replica of the file
    */
-  private List<NodeId> choose(long tail, long missing) {
-    List<ClusterNode> nodes = regions.metadata().recentNodes();
+  private List<NodeId> choose(List<ClusterNode> nodes, long tail, long missing) {
     long room = 0;
     for (ClusterNode node : nodes) {
       room += layout.partOf(node.id()) >= 0 ? node.capacityBytes() : node.freeBytes();

@@ -1,5 +1,6 @@
 package io.regionfs.data;
 
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -12,7 +13,6 @@ import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +23,9 @@ import org.slf4j.LoggerFactory;
  * Finds memory for a file when the primary of one of its parts is full. The part moves if another
  * host has room for all of it. Otherwise the file goes on in a {@link FurtherPart}. If all hosts
  * are full, files are evicted from the directories that allow it. For one operation.
+ *
+ * <p>The result is ENOSPC only after all hosts have finished their removals, and each has then said
+ * itself that it has no room.
  */
 final class Growth {
   /** In place of an offset: the end of the file. */
@@ -30,11 +33,20 @@ final class Growth {
 
   private static final Logger LOG = LoggerFactory.getLogger(Growth.class);
 
-  /** The figures of hosts may be old, so a part could move back and forth. */
+  /** A host can refuse memory that it counts as free, so a part could move back and forth. */
   private static final int MOST_MOVES = 3;
 
   private static final int MOST_CHANGES = 64;
   private static final Set<Errno> OUTAGES = Set.of(Errno.EIO, Errno.EAGAIN, Errno.ETIMEDOUT);
+
+  /** A host of the move has lost its lease or its new copy. */
+  private static final Set<Errno> LOST_MOVES = Set.of(Errno.ENXIO, Errno.ESTALE);
+
+  /** With their pauses they outlast a lease, after which a dead host is not chosen any more. */
+  private static final int MOST_BROKEN_MOVES = 64;
+
+  private static final Duration OUTAGE_PAUSE = Duration.ofMillis(250);
+
   private static final long MOVING_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final Duration MOVING_PAUSE = Duration.ofMillis(20);
 
@@ -45,7 +57,7 @@ final class Growth {
 
   private static final int MOST_EVICTIONS_ELSEWHERE = 8;
 
-  /** After this time, the list of nodes shows what a host has freed. */
+  /** After this time, the leader knows what a host has freed. */
   private static final long FIGURES_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   private final Environment environment;
@@ -55,8 +67,19 @@ final class Growth {
   private final long length;
   private final Set<NodeId> failed = new HashSet<>();
 
-  /** It waits for newer figures once under the same primaries, as removals may never end. */
+  /** Hosts that had no room for the whole part, although they had said so. */
+  private final Set<NodeId> tooFull = new HashSet<>();
+
+  /** It waits for removals once under the same primaries, as they may never end. */
   private final Set<List<NodeId>> waitedAt = new HashSet<>();
+
+  /** The hosts that have not answered in this attempt. */
+  private List<ClusterNode> silent = List.of();
+
+  /** Why a move of this attempt has failed, unless that was for lack of room or is for good. */
+  private @Nullable FsException brokenMove;
+
+  private int brokenMoves;
 
   private int moves;
   private int changes;
@@ -82,8 +105,8 @@ final class Growth {
     if (++changes > MOST_CHANGES) {
       throw full.failure();
     }
-    Optional<Long> unseen =
-        regions.lastFreedBeside(known.part(full.part()).primary()).filter(this::figuresMayPrecede);
+    silent = List.of();
+    brokenMove = null;
     PartFailure remedy;
     try {
       return evictOrSpread(known, full.part());
@@ -97,15 +120,32 @@ final class Growth {
       changes--;
       throw remedy;
     }
-    if (unseen.isPresent()
-        && remedy.failure().errno() == Errno.ENOSPC
-        && waitedAt.add(known.primaries())) {
-      while (figuresMayPrecede(unseen.get())) {
-        pause(); // a host that has freed memory may still seem full
+    if (remedy.failure().errno() == Errno.ENOSPC) {
+      if (waitedAt.add(known.primaries())) {
+        regions.survey().awaitRemovals();
+        failed.clear();
+        tooFull.clear();
+        return null;
       }
-      return null;
+      requireCertain(known, full.part());
     }
     throw Retry.orInterrupt(remedy.failure(), full.failure());
+  }
+
+  /** Has the operation repeated if a host that could not be reached may have room. */
+  private void requireCertain(Layout known, int part) {
+    FsException broken = brokenMove;
+    if (broken != null && ++brokenMoves > MOST_BROKEN_MOVES) {
+      throw new FsException(
+          Errno.EIO, "file " + inode + " cannot leave its full host: " + broken.detail(), broken);
+    }
+    if (broken != null || !silent.isEmpty()) {
+      changes--;
+      waitedAt.remove(known.primaries());
+      pause(OUTAGE_PAUSE);
+      String why = broken != null ? broken.detail() : silent.get(0).name() + " does not answer";
+      throw new PartFailure(part, new FsException(Errno.EAGAIN, "its host is full, and " + why));
+    }
   }
 
   /** As {@link Region#prepareToFill}, for the range of this object, which is the whole file. */
@@ -120,10 +160,6 @@ final class Growth {
       }
       layout = spread(layout, last);
     }
-  }
-
-  private boolean figuresMayPrecede(long nanos) {
-    return environment.nanos() - nanos < FIGURES_NANOS;
   }
 
   private @Nullable Layout evictOrSpread(Layout known, int part) {
@@ -149,8 +185,13 @@ final class Growth {
 
   private Layout spread(Layout known, int part) {
     Layout layout = afterMoves();
-    if (layout.primaries().equals(known.primaries()) && !move(layout, part)) {
-      new FurtherPart(inode, regions, layout, failed).add(part, offset, length);
+    if (layout.primaries().equals(known.primaries())) {
+      HostSurvey.Answers answers =
+          regions.survey().askAll(any -> true, waitedAt.contains(known.primaries()));
+      silent = answers.silent();
+      if (!move(layout, part, answers.hosts())) {
+        new FurtherPart(inode, regions, layout, failed).add(part, offset, length, answers.hosts());
+      }
     }
     return layoutNow();
   }
@@ -179,21 +220,22 @@ final class Growth {
     }
     NodeId host = new NodeId(room.getHost());
     failed.remove(host);
+    tooFull.remove(host);
     long expected = room.getFreeBytes() - room.getFreeBytes() / 16;
     long since = environment.nanos();
-    // If nothing was evicted, the leader's figures may be old, too.
+    // The leader plans the next eviction by its own figures, and would free the same bytes again.
     while (environment.nanos() - since
             < (room.getMade() ? 0 : FIGURES_NANOS / MOST_EVICTIONS_ELSEWHERE)
         || (regions.metadata().node(host).freeBytes() < expected
             && environment.nanos() - since < FIGURES_NANOS)) {
-      pause();
+      pause(MOVING_PAUSE);
     }
     return true;
   }
 
-  private void pause() {
+  private void pause(Duration time) {
     try {
-      environment.sleep(MOVING_PAUSE);
+      environment.sleep(time);
     } catch (InterruptedException e) {
       throw new FsException(
           Errno.EINTR, "interrupted while file " + inode + " waits for memory", e);
@@ -210,33 +252,36 @@ final class Growth {
     long since = environment.nanos();
     while (layout.parts().stream().anyMatch(part -> part.hosts().size() > part.wanted())
         && environment.nanos() - since < MOVING_NANOS) {
-      pause();
+      pause(MOVING_PAUSE);
       layout = layoutNow();
     }
     return layout;
   }
 
-  /** Returns whether the layout has changed, by this move or otherwise. */
-  private boolean move(Layout layout, int part) {
+  /** Returns whether another attempt is due: under a new layout, or at another host. */
+  private boolean move(Layout layout, int part, List<ClusterNode> hosts) {
     NodeId from = layout.part(part).primary();
     long held = regions.at(from).stat(inode, from).allocatedBytes();
     NodeId to =
-        Placer.among(regions.metadata().recentNodes())
-            .forGrowth(layout, part, held, length)
-            .orElse(null);
-    if (to == null || ++moves > MOST_MOVES) {
+        Placer.among(hosts).except(tooFull).forGrowth(layout, part, held, length).orElse(null);
+    if (to == null || moves >= MOST_MOVES) {
       return false;
     }
     LOG.info("file {} grows beyond the memory of node {}: it moves to {}", inode, from, to);
     try {
       regions.move(inode, from, to);
+      moves++;
       return true;
     } catch (FsException e) {
       if (e.errno() == Errno.EINTR) {
         throw e;
       }
       LOG.debug("file {} does not move: {}", inode, e.getMessage());
-      return !afterMoves().equals(layout);
+      if (OUTAGES.contains(e.errno()) || LOST_MOVES.contains(e.errno())) {
+        brokenMove = e;
+      }
+      return !afterMoves().hosts().equals(layout.hosts())
+          || (e.errno() == Errno.ENOSPC && tooFull.add(to));
     }
   }
 }

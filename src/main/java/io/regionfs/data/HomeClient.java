@@ -14,6 +14,8 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -58,6 +60,19 @@ final class HomeClient {
     Request request = begin(call);
     try {
       return granted(send(link, request, deadline));
+    } finally {
+      end(request.getSequence());
+    }
+  }
+
+  /** Calls a home once. Returns its reply, which may be a refusal; null if it does not answer. */
+  @Nullable Reply tryAsk(NodeId home, HomeCall call) {
+    List<Reply> reply = new ArrayList<>(1);
+    Request request = begin(call);
+    try {
+      return homes.tryOnce(home, link -> reply.add(send(link, request, homes.options().attempt())))
+          ? reply.get(0)
+          : null;
     } finally {
       end(request.getSequence());
     }

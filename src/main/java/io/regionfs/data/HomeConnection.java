@@ -151,7 +151,7 @@ final class HomeConnection {
 
   private static boolean isHarmlessWhenLate(HomeCall call) {
     return switch (call.getCallCase()) {
-      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, EXPOSE, RETURN_LOAN, CACHE -> true;
+      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, EXPOSE, RETURN_LOAN, CACHE, LOAD -> true;
       default -> false;
     };
   }

@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -265,11 +266,12 @@ final class Homes implements AutoCloseable {
       traffic.retries().increment();
       LOG.debug("Node {} did not do its part: {}", home, failure.getMessage());
       Duration waited = Duration.ofNanos(environment.nanos() - since);
-      if (!metadata.node(home).alive()) {
-        throw new FsException(Errno.EIO, "node " + home + " is not alive", failure);
+      ClusterNode host = metadata.node(home);
+      if (!host.alive()) {
+        throw new FsException(Errno.EIO, host.name() + " is not alive", failure);
       }
       if (limit != null && waited.compareTo(limit) > 0) {
-        throw new FsException(Errno.ETIMEDOUT, "node " + home + " does not answer", failure);
+        throw new FsException(Errno.ETIMEDOUT, host.name() + " does not answer", failure);
       }
       if (!warned && waited.compareTo(WORTH_A_WARNING) > 0) {
         warned = true;

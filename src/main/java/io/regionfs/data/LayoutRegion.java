@@ -142,9 +142,6 @@ public final class LayoutRegion implements Region {
         if (time != null) {
           region.noEarlierThan(time);
         }
-        view.layout.primaries().stream()
-            .filter(host -> !layout.primaries().contains(host))
-            .forEach(regions::onFreed);
         view = new View(layout, region);
         failed.region.close();
       }

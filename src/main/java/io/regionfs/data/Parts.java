@@ -71,17 +71,39 @@ record Parts(Environment environment, Layout layout, List<Region> regions) {
 
   /** Does something with each piece: at all hosts at the same time, if that pays. */
   void forEach(List<Piece> pieces, BiConsumer<Region, Piece> use) {
-    Consumer<Piece> one = piece -> change(piece.part, region -> use.accept(region, piece));
-    if (pieces.size() < 2
-        || pieces.get(pieces.size() - 1).end() - pieces.get(0).offset < FanOut.LEAST_BYTES) {
-      pieces.forEach(one);
-      return;
-    }
+    forEachBatch(pieces, (region, batch) -> batch.forEach(piece -> use.accept(region, piece)));
+  }
+
+  /**
+   * The same with pieces of one part that follow each other, and together are no longer than a
+   * piece may be.
+   */
+  void forEachBatch(List<Piece> pieces, BiConsumer<Region, List<Piece>> use) {
     Map<Integer, List<Piece>> byPart = new LinkedHashMap<>();
     pieces.forEach(piece -> byPart.computeIfAbsent(piece.part, p -> new ArrayList<>()).add(piece));
     List<Runnable> works = new ArrayList<>();
-    byPart.values().forEach(some -> works.add(() -> some.forEach(one)));
-    FanOut.run(environment, works);
+    byPart.forEach(
+        (part, some) -> works.add(() -> change(part, region -> inBatches(region, some, use))));
+    if (works.size() < 2
+        || pieces.get(pieces.size() - 1).end() - pieces.get(0).offset < FanOut.LEAST_BYTES) {
+      works.forEach(Runnable::run);
+    } else {
+      FanOut.run(environment, works);
+    }
+  }
+
+  private static void inBatches(
+      Region region, List<Piece> pieces, BiConsumer<Region, List<Piece>> use) {
+    int from = 0;
+    int bytes = 0;
+    for (int next = 1; next <= pieces.size(); next++) {
+      bytes += pieces.get(next - 1).length;
+      if (next == pieces.size() || bytes + pieces.get(next).length > MOST_PIECE_BYTES) {
+        use.accept(region, pieces.subList(from, next));
+        from = next;
+        bytes = 0;
+      }
+    }
   }
 
   /** The size of the first part, the memory of all, and the latest times. */

@@ -104,6 +104,11 @@ public interface Region extends AutoCloseable {
     return extension.offset();
   }
 
+  /** Writes pieces that extend a file of several parts. The caller has its {@link Turn}. */
+  default void writePieces(PartWrite write) {
+    write.oneByOne(this::write);
+  }
+
   /**
    * Takes the turn to append, of all hosts, until {@link Turn#end}. Nothing is appended meanwhile,
    * but plain writes do not wait.
@@ -134,7 +139,7 @@ public interface Region extends AutoCloseable {
     }
 
     /** Writes bytes without changing the size. */
-    void fill(long offset, TransferBuffer source, int position, int length);
+    void fill(PartWrite write);
 
     /**
      * Makes the size at least {@code end}, unless the bytes of {@link #fill} may be gone. The

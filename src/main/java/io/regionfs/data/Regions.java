@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -143,6 +144,15 @@ public interface Regions extends AutoCloseable {
   }
 
   /**
+   * Tells another host that files of which it is the home are open here. For the next seconds it
+   * writes back what its programs store into their mappings.
+   *
+   * @param opening whether to wait until the earlier stores are written back. Otherwise the call is
+   *     made only once, and may be lost
+   */
+  default void borrow(List<InodeId> files, NodeId home, boolean opening) {}
+
+  /**
    * Tells the home that the inode no longer exists, so that it frees the memory. Best effort: the
    * home also learns this from the metadata service.
    */
@@ -207,6 +217,17 @@ public interface Regions extends AutoCloseable {
     return List.of();
   }
 
+  /**
+   * Calls a host once for its present figures; null if it does not answer. An interrupt stays
+   * pending.
+   *
+   * @param host is returned if it cannot tell, because it runs an older release
+   * @param afterRemovals see {@link HostSurvey#awaitRemovals}
+   */
+  default @Nullable ClusterNode askLoad(ClusterNode host, boolean afterRemovals) {
+    return host;
+  }
+
   /** The memory that this host offers and that no file uses. */
   default long freeBytes() {
     return Long.MAX_VALUE;
@@ -214,7 +235,7 @@ public interface Regions extends AutoCloseable {
 
   /**
    * Whether this host has so little memory left that an ordinary file can use it up, while another
-   * host could take the rest, or files could be evicted.
+   * host may take the rest, or files could be evicted.
    */
   default boolean isSoonOutgrown() {
     return false;

@@ -27,12 +27,12 @@ final class RemoteAppender {
   private static final long TURN_BYTES = 1;
 
   private final RemoteRegion region;
-  private final RemoteWriter writer;
+  private final StripeWriter writer;
 
   /** Whether the primary has refused to reserve a range for a turn. */
   private volatile boolean ordered;
 
-  RemoteAppender(RemoteRegion region, RemoteWriter writer) {
+  RemoteAppender(RemoteRegion region, StripeWriter writer) {
     this.region = region;
     this.writer = writer;
   }
@@ -209,10 +209,12 @@ final class RemoteAppender {
     }
 
     @Override
-    public void fill(long offset, TransferBuffer source, int position, int length) {
-      AppendReply range = reserved.toBuilder().setOffset(offset).build();
-      Local local = RemoteRegion.local(source, position, length);
-      if (!region.untilDone(transfer -> writer.fill(transfer, range, length, local))) {
+    public void fill(PartWrite write) {
+      // If the region has moved away and back, others may have written the range.
+      if (!region.untilDone(
+          transfer ->
+              reserved.getRegion() == transfer.region().region()
+                  && writer.tryFill(transfer, write))) {
         throw new FsException(Errno.EAGAIN, "the region has moved, or has just got copies");
       }
     }

@@ -48,6 +48,7 @@ final class RemoteRegion implements Region {
   private final Transfer.Source transfers;
   private final RemoteWriter writer;
   private final RemotePageWriter overwriter;
+  private final StripeWriter stripes;
   private final RemoteAppender appender;
 
   /** Null: the home carries out all writes if other hosts have copies. */
@@ -79,7 +80,8 @@ final class RemoteRegion implements Region {
     this.caller = access.caller();
     this.writer = writer;
     this.overwriter = new RemotePageWriter(writer);
-    this.appender = new RemoteAppender(this, writer);
+    this.stripes = new StripeWriter(writer);
+    this.appender = new RemoteAppender(this, stripes);
     this.transfers =
         new Transfer.Source(
             target,
@@ -265,6 +267,13 @@ final class RemoteRegion implements Region {
           writer.write(transfer, offset, length, local);
           return true;
         });
+  }
+
+  @Override
+  public void writePieces(PartWrite write) {
+    if (isWrittenByHome() || !untilDone(transfer -> stripes.tryWrite(transfer, write))) {
+      write.oneByOne(this::write);
+    }
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
@@ -10,7 +11,9 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.AdoptCopy;
+import io.regionfs.proto.AskLoad;
 import io.regionfs.proto.BeginPart;
+import io.regionfs.proto.Borrow;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CopyAdopted;
@@ -20,6 +23,7 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Ping;
+import io.regionfs.proto.Reply;
 import io.regionfs.proto.Staged;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
@@ -323,6 +327,21 @@ public final class RemoteRegions implements Regions {
   }
 
   @Override
+  public @Nullable ClusterNode askLoad(ClusterNode host, boolean afterRemovals) {
+    AskLoad.Builder ask = AskLoad.newBuilder().setAfterRemovals(afterRemovals);
+    Reply reply = caller.tryAsk(host.id(), HomeCall.newBuilder().setLoad(ask).build());
+    if (reply == null || reply.getErrno() == Errno.EAGAIN.code()) {
+      return null;
+    }
+    return reply.getHome().hasLoad() ? host.with(reply.getHome().getLoad()) : host;
+  }
+
+  /** A survey that uses the connections and the timeout of this object. */
+  public HostSurvey newSurvey() {
+    return new HostSurvey(environment, homes.metadata(), this);
+  }
+
+  @Override
   public void awaitFences() {
     homes.awaitFences();
   }
@@ -383,6 +402,18 @@ public final class RemoteRegions implements Regions {
   /** What this object has transferred. */
   public RemoteTraffic traffic() {
     return homes.traffic();
+  }
+
+  @Override
+  public void borrow(List<InodeId> files, NodeId home, boolean opening) {
+    Borrow.Builder ask = Borrow.newBuilder().setOpening(opening);
+    files.forEach(file -> ask.addInodes(file.value()));
+    if (opening) {
+      ask.setTicket(environment.random().nextLong());
+      var unused = ask(home, HomeCall.newBuilder().setBorrow(ask).build());
+    } else {
+      caller.tell(home, HomeCall.newBuilder().setBorrow(ask).build());
+    }
   }
 
   @Override

@@ -5,7 +5,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
-import io.regionfs.proto.AppendReply;
+import io.regionfs.proto.FurtherStripes;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
@@ -50,9 +50,9 @@ final class RemoteWriter {
    * While a file grows by sequential writes, this host asks for memory ahead of them: as much as
    * they have written so far, up to this many bytes.
    */
-  private static final long MOST_AHEAD = 64L << 20;
+  static final long MOST_AHEAD = 64L << 20;
 
-  private static final long DONE = RemoteRegionState.UNKNOWN;
+  static final long DONE = RemoteRegionState.UNKNOWN;
 
   /**
    * Where the last write ended. {@link #sequentialBytes} bytes were written up to there without a
@@ -97,6 +97,10 @@ final class RemoteWriter {
 
   void piecesOf(long bytes) {
     pieceBytes = bytes;
+  }
+
+  void onAskingAhead() {
+    hasAskedAhead = true;
   }
 
   /** Whether this host has asked for memory beyond the size since the last call of this method. */
@@ -146,27 +150,6 @@ final class RemoteWriter {
     return writable(transfer, offset, end, exact ? end : wantedEnd(word, offset, length)) != null;
   }
 
-  /**
-   * Writes only the data, into a range at the end that the home has reserved. One attempt. Returns
-   * false if the region has become direct meanwhile, or has moved away: then others may have
-   * written the range.
-   */
-  boolean fill(Transfer transfer, AppendReply reserved, int length, Local local)
-      throws TransferException, RpcException, InterruptedException {
-    long offset = reserved.getOffset();
-    if (reserved.getRegion() != transfer.region().region()) {
-      return false;
-    }
-    ExposureMap map = writable(transfer, offset, offset + length, offset + length);
-    if (map == null) {
-      return false;
-    }
-    transfer.clear();
-    transfer.store(map, offset, offset + length, local);
-    transfer.execute(length);
-    return true;
-  }
-
   /** Returns {@link #DONE}, or the size word with which the write must be repeated. */
   private long write(Transfer transfer, long known, long offset, int length, Local local)
       throws TransferException, RpcException, InterruptedException {
@@ -187,16 +170,25 @@ final class RemoteWriter {
         return word;
       }
     }
-    boolean grows = end > Slot.sizeOf(word);
-    if (alone && !grows) {
+    if (alone && end <= Slot.sizeOf(word)) {
       transfer.clear();
       start(transfer, map, offset, end, local);
       transfer.await();
       return DONE;
     }
-    long time = timeToWrite(transfer.region());
     transfer.clear();
     transfer.store(map, offset, end, local);
+    return finish(transfer, word, end, length);
+  }
+
+  /**
+   * Adds the steps after the data to the batch, and executes it. Returns {@link #DONE}, or the size
+   * word of a new epoch.
+   */
+  long finish(Transfer transfer, long word, long end, int length)
+      throws TransferException, RpcException, InterruptedException {
+    boolean grows = end > Slot.sizeOf(word);
+    long time = timeToWrite(transfer.region());
     if (time != 0) {
       transfer.writeTimes(time);
     }
@@ -367,12 +359,18 @@ final class RemoteWriter {
    */
   @Nullable ExposureMap writable(Transfer transfer, long offset, long end, long wanted)
       throws TransferException, RpcException, InterruptedException {
+    return writable(transfer, offset, end, wanted, FurtherStripes.getDefaultInstance());
+  }
+
+  @Nullable ExposureMap writable(
+      Transfer transfer, long offset, long end, long wanted, FurtherStripes further)
+      throws TransferException, RpcException, InterruptedException {
     ExposureMap map = transfer.exposures();
     if (map.covers(offset, end, true)) {
       return map;
     }
     try {
-      map = transfer.expose(offset, end, wanted, true);
+      map = transfer.exposeToWrite(offset, end, wanted, further);
     } catch (FsException e) {
       boolean full = e.errno() == Errno.ENOSPC || e.errno() == Errno.EDQUOT;
       if (!full || wanted == end) {

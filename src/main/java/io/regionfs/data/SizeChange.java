@@ -2,7 +2,6 @@ package io.regionfs.data;
 
 import static io.regionfs.data.Parts.FIRST;
 
-import io.regionfs.data.Parts.Piece;
 import io.regionfs.data.Region.Turn;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
@@ -192,11 +191,11 @@ final class SizeChange {
       freeLeftovers(offset);
     }
     boolean leavesGap = offset > size();
-    parts.forEach(
+    parts.forEachBatch(
         parts.pieces(offset, end),
-        (region, piece) -> {
-          int at = position + (int) (piece.offset() - offset);
-          watched(() -> store(region, piece, source, at, leavesGap));
+        (region, pieces) -> {
+          PartWrite write = new PartWrite(parts.layout(), pieces, source, offset - position);
+          watched(() -> store(region, write, leavesGap));
         });
     if (leavesGap) {
       keepTurn();
@@ -204,16 +203,16 @@ final class SizeChange {
     }
   }
 
-  private void store(Region part, Piece piece, TransferBuffer source, int at, boolean leavesGap) {
+  private void store(Region part, PartWrite write, boolean leavesGap) {
     keepTurn();
-    if (piece.part() != FIRST) {
-      part.write(piece.offset(), source, at, piece.length());
+    if (write.part() != FIRST) {
+      part.writePieces(write);
       return;
     }
-    if (leavesGap && turn instanceof DeferredTurn) {
-      part.reserve(piece.offset(), piece.length()); // before the size moves over the gap
+    if (leavesGap && turn instanceof DeferredTurn) { // before the size moves over the gap
+      write.pieces().forEach(piece -> part.reserve(piece.offset(), piece.length()));
     }
-    turn.fill(piece.offset(), source, at, piece.length());
+    turn.fill(write);
   }
 
   /** Frees the leftovers of all parts that have bytes between the size and {@code end}. */

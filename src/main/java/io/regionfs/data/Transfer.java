@@ -9,6 +9,7 @@ import io.regionfs.model.NotPrimaryException;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Exposures;
+import io.regionfs.proto.FurtherStripes;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Ping;
@@ -309,10 +310,22 @@ final class Transfer implements AutoCloseable {
   /** The same, if the bytes before {@code first} are not needed now. They may then be missing. */
   ExposureMap expose(long from, long first, long needed, long wanted, boolean write)
       throws TransferException, RpcException, InterruptedException {
+    return expose(from, first, needed, wanted, Expose.newBuilder().setWrite(write));
+  }
+
+  /** As {@link #expose}, for writing. The home may add the further stripes. */
+  ExposureMap exposeToWrite(long from, long needed, long wanted, FurtherStripes further)
+      throws TransferException, RpcException, InterruptedException {
+    return expose(
+        from, from, needed, wanted, Expose.newBuilder().setWrite(true).setFurther(further));
+  }
+
+  private ExposureMap expose(long from, long first, long needed, long wanted, Expose.Builder range)
+      throws TransferException, RpcException, InterruptedException {
     ExposureMap told = ExposureMap.EMPTY;
     long position = from;
     while (position < needed) {
-      Exposures answer = ask(position, Math.max(position, first), needed, wanted, write);
+      Exposures answer = ask(position, Math.max(position, first), needed, wanted, range);
       if (answer.getRegion() != region.region()) {
         throw new TransferException(
             Reason.REMOTE_ACCESS, "region " + inode() + " has moved away and back");
@@ -332,21 +345,20 @@ final class Transfer implements AutoCloseable {
     return told;
   }
 
-  private Exposures ask(long from, long first, long needed, long to, boolean write)
+  private Exposures ask(long from, long first, long needed, long to, Expose.Builder range)
       throws RpcException, InterruptedException {
-    Expose.Builder range =
-        Expose.newBuilder()
-            .setOffset(from)
-            .setLength(to - from)
-            .setNeededOffset(first)
-            .setNeededLength(needed - first)
-            .setLoan(loan)
-            .setWrite(write)
-            .setKnowsCopies(true)
-            .setForwards(true);
+    range
+        .setOffset(from)
+        .setLength(to - from)
+        .setNeededOffset(first)
+        .setNeededLength(needed - first)
+        .setLoan(loan)
+        .setKnowsCopies(true)
+        .setForwards(true);
     KnownRound round = region.link().round();
     long askedAt = round.now();
-    Exposures answer = call(HomeCall.newBuilder().setExpose(range), to - from).getExposures();
+    long bytes = Math.max(to, range.getFurther().getEnd()) - from;
+    Exposures answer = call(HomeCall.newBuilder().setExpose(range), bytes).getExposures();
     round.onAnswer(answer, askedAt);
     oldestRound =
         Math.min(oldestRound, answer.getWrittenByHome() ? round.number() : answer.getRound());

@@ -20,6 +20,7 @@ import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Exposures;
 import io.regionfs.proto.FindAppend;
+import io.regionfs.proto.FurtherStripes;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
@@ -34,6 +35,7 @@ import io.regionfs.replication.WriteLeaseHolder;
 import io.regionfs.store.AppendLock;
 import io.regionfs.store.AppendLog;
 import io.regionfs.store.BackupReplicas;
+import io.regionfs.store.ExtentSet;
 import io.regionfs.store.KeyRequest;
 import io.regionfs.store.LayoutFence;
 import io.regionfs.store.LentMemory;
@@ -154,7 +156,10 @@ final class DataCalls {
 
   /** A host can always give back what it holds. A fence changes the epoch, which fails a commit. */
   private static boolean dependsOnLayout(HomeCall call) {
-    return call.hasLayoutVersion() && !call.hasCommitAppend() && !call.hasReturnWriteLease();
+    return call.hasLayoutVersion()
+        && !call.hasCommitAppend()
+        && !call.hasReturnWriteLease()
+        && !call.hasTrim();
   }
 
   private Reply answerUnfenced(HomeCall call, NodeId caller, Access access) {
@@ -373,9 +378,26 @@ final class DataCalls {
           .setRoundAddress(place.address())
           .setRoundKey(place.key());
     }
-    LentRegion.Exposed exposed = region.expose(request);
+    LentRegion.Exposed exposed =
+        region.expose(request, stripesAfter(request.to(), ask.getFurther()));
     // A reader may get the key of a write lease. It must not write past the backups with it.
     return HomeReplies.exposed(answer, exposed, ask.getWrite() || region.changes().order() == null);
+  }
+
+  private static ExtentSet stripesAfter(long offset, FurtherStripes further) {
+    ExtentSet stripes = new ExtentSet();
+    if (further.getEnd() == 0) {
+      return stripes;
+    }
+    OffsetChecks.checkAllocation(further.getGap(), further.getBytes());
+    OffsetChecks.checkSize(further.getEnd());
+    long end = Math.min(further.getEnd(), offset + MOST_EXPOSED_BYTES);
+    long at = offset + further.getGap();
+    for (int count = 1; count < LentRegion.MAX_EXPOSURES && at < end; count++) {
+      stripes.add(at, Math.min(end, at + further.getBytes()));
+      at += further.getBytes() + further.getGap();
+    }
+    return stripes;
   }
 
   private static KeyRequest requestOf(Expose ask, Access access) {

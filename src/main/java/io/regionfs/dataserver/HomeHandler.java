@@ -8,6 +8,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.Borrow;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
@@ -54,13 +55,17 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private final DataCalls calls;
   private final ReplicationCalls replicationCalls;
   private final AdminCalls adminCalls;
+  private final LoadCalls loadCalls;
   private final @Nullable Replicator replicator;
   private final CallDeduplicator answered;
+  private final WriteBackWaits writeBacks;
   private final RunningChanges changes = new RunningChanges();
   private final Map<HomeCall.CallCase, LongAdder> counts = new EnumMap<>(HomeCall.CallCase.class);
 
   /** Null: this host keeps no cached replicas. */
   private volatile @Nullable CacheCalls cache;
+
+  private volatile MappedFiles mapped = MappedFiles.NONE;
 
   private final CallQueue ordinary;
   private final CallQueue copier;
@@ -96,6 +101,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     this.replicator = replicator;
     environment = memory.environment();
     answered = new CallDeduplicator(environment, MOST_CALLERS);
+    writeBacks = new WriteBackWaits(environment);
     ordinary = new CallQueue(environment, "home-call");
     copier = new CallQueue(environment, "home-copy");
     recalls = new CallQueue(environment, "lease-recall");
@@ -104,6 +110,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     calls = new DataCalls(memory, others, leases);
     replicationCalls = new ReplicationCalls(memory, replication);
     adminCalls = new AdminCalls(memory, replication);
+    loadCalls = new LoadCalls(memory, replicator);
     for (HomeCall.CallCase kind : HomeCall.CallCase.values()) {
       counts.put(kind, new LongAdder());
     }
@@ -112,6 +119,16 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   /** To be called before the first call arrives. */
   public void answerCacheBy(CacheCalls now) {
     cache = now;
+  }
+
+  /** Sets what sends the closes of removed files that this node holds back. The task may wait. */
+  public void closeRemovedBy(Runnable task) {
+    loadCalls.closeRemovedBy(task);
+  }
+
+  /** To be called before the first call arrives. */
+  public void answerBorrowersBy(MappedFiles now) {
+    mapped = now;
   }
 
   /**
@@ -147,6 +164,38 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       answerCache(request, responder);
       return;
     }
+    if (call.hasLoad()) {
+      loadCalls.answer(call.getLoad(), responder::reply);
+      return;
+    }
+    if (call.hasBorrow()) {
+      answerBorrower(call, responder);
+      return;
+    }
+    // A write-back may itself be waiting for a backup or a move.
+    CompletableFuture<Void> ready =
+        call.hasAttach() && call.getCopy() == 0 && !calls.hasCopies(call)
+            ? mapped.onAttaching(new InodeId(call.getInode()))
+            : null;
+    if (ready == null || ready.isDone()) {
+      dispatch(request, responder);
+    } else {
+      var unused =
+          writeBacks
+              .briefly(ready)
+              .whenComplete(
+                  (done, e) -> {
+                    if (e == null) {
+                      dispatch(request, responder);
+                    } else {
+                      responder.reply(failure(call, e.getCause()));
+                    }
+                  });
+    }
+  }
+
+  private void dispatch(Request request, RpcResponder responder) {
+    HomeCall call = request.getHome();
     boolean quick = calls.isQuick(call);
     if (quick && !wouldWait(call)) {
       serve(request, responder);
@@ -201,6 +250,22 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       case CACHE -> answerCache(request, responder);
       default -> responder.reply(answer(request, responder));
     }
+  }
+
+  /** Also for a read-only host. No thread waits while pages are written back. */
+  private void answerBorrower(HomeCall call, RpcResponder responder) {
+    Borrow ask = call.getBorrow();
+    var unused =
+        CompletableFuture.completedFuture(ask.getInodesList())
+            .thenApply(numbers -> numbers.stream().map(InodeId::new).toList())
+            .thenCompose(
+                files ->
+                    ask.getOpening()
+                        ? writeBacks.forTicket(
+                            ask.getTicket(), () -> mapped.onBorrowed(files, true))
+                        : mapped.onBorrowed(files, false))
+            .handle((done, e) -> e == null ? HomeReplies.DONE : failure(call, e.getCause()))
+            .thenAccept(responder::reply);
   }
 
   /** No thread waits while the bytes that a peer wants are fetched. */
@@ -291,6 +356,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   /** Answers the calls that have been accepted. */
   @Override
   public void close() {
+    loadCalls.close();
     CompletableFuture<Void> drained =
         CompletableFuture.allOf(ordinary.close(), copier.close(), recalls.close(), moves.close());
     try {

@@ -1,11 +1,11 @@
 package io.regionfs.delegation;
 
+import io.regionfs.meta.Description;
 import io.regionfs.metaserver.state.AcquisitionChoice;
 import io.regionfs.metaserver.state.DelegatedNamespace;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Acquired;
-import io.regionfs.proto.Operation;
 import io.regionfs.threads.Environment;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -84,12 +84,12 @@ final class Acquisitions {
   }
 
   /** This node lacks inodes for a command. Returns the directories in which it should ask. */
-  Deque<Long> onMiss(DelegatedNamespace names, Operation operation) {
+  Deque<Long> onMiss(DelegatedNamespace names, Description command) {
     // A file comes only with its own directory, and is of no use without that of its new name.
     List<Long> directories =
-        operation.hasLink() && names.knows(operation.getLink().getParent())
-            ? parents.parentOf(operation.getLink().getInode(), operation)
-            : parents.changedBy(operation);
+        command.operation().hasLink() && names.knows(command.operation().getLink().getParent())
+            ? parents.parentOf(command.operation().getLink().getInode(), command)
+            : parents.changedBy(command);
     boolean hasAll = names.knowsAll(directories);
     Deque<Long> due = new ArrayDeque<>();
     for (long directory : directories) {

@@ -1,13 +1,12 @@
 package io.regionfs.delegation;
 
 import io.regionfs.delegation.Durability.Place;
-import io.regionfs.meta.CommandProgress;
 import io.regionfs.meta.DelegatedDirectories.Client;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.Trait;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.DelegatedNamespace;
 import io.regionfs.metaserver.state.Footprint;
-import io.regionfs.metaserver.state.LeaseBound;
-import io.regionfs.metaserver.state.NamedInodes;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
@@ -190,26 +189,26 @@ final class DelegationState {
   // ---- queries and commands
 
   Step onQuery(Query query, Caller caller) {
-    if (journal.isSuspended() || frozen.contains(NamedInodes.of(query))) {
+    if (journal.isSuspended() || frozen.contains(Footprint.of(query))) {
       return Step.WAIT;
     }
     boolean covered = names.covers(query);
     if (covered && outdated && names.count() > 0) {
       return beginReturnOfAll();
     }
-    if (covered && (client.isLeaseHeld() || durability.isReserved(names, NamedInodes.of(query)))) {
+    if (covered && (client.isLeaseHeld() || durability.isReserved(names, Footprint.of(query)))) {
       return new Step.Answered(names.query(query));
     }
     // The service would deny an inode that is only in the journal.
     if ((covered && journal.isPending(journal.position()))
-        || awaitsReturn(List.of(NamedInodes.of(query)))) {
+        || awaitsReturn(List.of(Footprint.of(query)))) {
       return Step.WAIT;
     }
     return covered ? Step.NONE : acquisitions.stepBeforeService(caller);
   }
 
-  Step onCommand(Operation operation, Caller caller) {
-    List<Long> footprint = names.footprint(operation);
+  Step onCommand(Description command, Caller caller) {
+    List<Long> footprint = names.footprint(command);
     if (journal.isSuspended() || frozen.containsAny(footprint)) {
       return Step.WAIT;
     }
@@ -219,20 +218,20 @@ final class DelegationState {
     if (caller.refusedRoom
         || footprint.isEmpty()
         || !names.knowsAll(footprint)
-        || needsService(operation)) {
-      return stepBeforeService(operation, footprint, caller);
+        || needsService(command)) {
+      return stepBeforeService(command, footprint, caller);
     }
-    if (!quotas.hasRoomFor(names, operation)) {
-      Step ask = quotas.askRoomFor(names, operation);
-      return ask != null ? ask : stepBeforeService(operation, footprint, caller);
+    if (!quotas.hasRoomFor(names, command.operation())) {
+      Step ask = quotas.askRoomFor(names, command.operation());
+      return ask != null ? ask : stepBeforeService(command, footprint, caller);
     }
-    return stepToApply(operation, footprint, caller);
+    return stepToApply(command, footprint, caller);
   }
 
   /** For a command that this node can decide. */
-  private Step stepToApply(Operation operation, List<Long> footprint, Caller caller) {
-    List<Long> trees = durability.treesOf(names, operation, footprint);
-    Step first = LeaseBound.is(operation) ? null : stepBeforeChange(operation, trees);
+  private Step stepToApply(Description command, List<Long> footprint, Caller caller) {
+    List<Long> trees = durability.treesOf(names, command, footprint);
+    Step first = command.is(Trait.LEASE_BOUND) ? null : stepBeforeChange(command, trees);
     if (first != null) {
       return first;
     }
@@ -240,31 +239,33 @@ final class DelegationState {
       journal.askToActivate();
       return Step.WAIT;
     }
-    if (journal.isFull(operation.hasCreate())) {
+    if (journal.isFull(command.makesInode())) {
       return Step.WAIT;
     }
     if (!durability.areReserved(trees) && !client.isLeaseHeld()) {
-      return stepBeforeService(operation, footprint, caller);
+      return stepBeforeService(command, footprint, caller);
     }
-    openForReaders(names.endangeredBy(operation));
-    noteUse(operation, footprint);
-    return apply(operation, footprint, trees);
+    openForReaders(names.endangeredBy(command));
+    noteUse(command, footprint);
+    return apply(command, footprint, trees);
   }
 
   /** Null if the journal has the reservations and backups that suit the change. */
-  private @Nullable Step stepBeforeChange(Operation operation, @Nullable List<Long> trees) {
+  private @Nullable Step stepBeforeChange(Description command, @Nullable List<Long> trees) {
     // A forwarded command may put anything into a frozen directory.
     boolean shares =
-        (trees == null && names.privateInodes().addsShared(operation))
-            || (!frozen.isEmpty() && names.movesDirectory(operation));
-    if (shares && !durability.giveUpTreesAround(names, operation)) {
+        (trees == null && names.privateInodes().addsShared(command))
+            || (!frozen.isEmpty() && names.movesDirectory(command));
+    if (shares && !durability.giveUpTreesAround(names, command)) {
       return Step.WAIT;
     }
     if (trees != null && !frozen.isAnyWithin(names, trees) && !shares) {
       journal.reserved.want(trees, environment.nanos());
     }
     int forFiles =
-        Math.max(names.backups().ofNewFile(operation), trees == null ? names.backups().most() : 0);
+        Math.max(
+            names.backups().ofNewFile(command.operation()),
+            trees == null ? names.backups().most() : 0);
     boolean faster = !durability.areReserved(trees) && journal.replicated.isWorthwhile();
     int backups = Math.max(forFiles, faster ? 1 : 0);
     if (journal.replicated.suffices(backups)) {
@@ -276,13 +277,13 @@ final class DelegationState {
     return open != null || forFiles == 0 ? open : beginReturn(names.backups().count());
   }
 
-  private void noteUse(Operation operation, List<Long> footprint) {
-    if (JournalState.mayBeLost(operation)) {
+  private void noteUse(Description command, List<Long> footprint) {
+    if (JournalState.mayBeLost(command)) {
       return;
     }
     long now = environment.nanos();
     long directory = names.directoryOf(footprint.get(0));
-    long target = operation.hasRename() ? operation.getRename().getNewParent() : directory;
+    long target = command.crossesDirectories() ? command.directories().get(1) : directory;
     use.onApplied(directory, directory == footprint.get(0), now);
     if (target != directory) {
       use.onApplied(target, true, now);
@@ -290,18 +291,18 @@ final class DelegationState {
   }
 
   /** Whether the service has to decide although this node has all that the operation names. */
-  private boolean needsService(Operation operation) {
-    return !names.isLocal(operation)
-        || (operation.getCreate().getReplicas() > 1 && !journal.replicated.isAvailable())
-        || quotas.needsService(names, operation);
+  private boolean needsService(Description command) {
+    return !names.isLocal(command)
+        || (command.operation().getCreate().getReplicas() > 1 && !journal.replicated.isAvailable())
+        || quotas.needsService(names, command.operation());
   }
 
   /** For an operation that this node cannot decide. An acquisition may change that. */
-  private Step stepBeforeService(Operation operation, List<Long> footprint, Caller caller) {
+  private Step stepBeforeService(Description command, List<Long> footprint, Caller caller) {
     List<Long> lacking = footprint.stream().filter(inode -> !names.knows(inode)).toList();
     if (caller.toAcquire == null) {
-      boolean helps = !lacking.isEmpty() && !needsService(operation);
-      caller.toAcquire = helps ? acquisitions.onMiss(names, operation) : new ArrayDeque<>(0);
+      boolean helps = !lacking.isEmpty() && !needsService(command);
+      caller.toAcquire = helps ? acquisitions.onMiss(names, command) : new ArrayDeque<>(0);
     }
     if (awaitsReturn(footprint)) {
       return Step.WAIT;
@@ -309,7 +310,7 @@ final class DelegationState {
     if (!caller.toAcquire.isEmpty() && acquisitions.mayBegin() && takesMore()) {
       return acquisitions.begin(caller.toAcquire.remove(), lacking);
     }
-    List<Long> kept = Footprint.directories(operation).stream().filter(names::holds).toList();
+    List<Long> kept = command.directories().stream().filter(names::holds).toList();
     List<Long> others =
         footprint.stream().filter(inode -> names.holds(inode) && !kept.contains(inode)).toList();
     if (!others.isEmpty()) {
@@ -319,7 +320,7 @@ final class DelegationState {
     if (kept.isEmpty() || step instanceof Step.Wait) {
       return step;
     }
-    return durability.giveUpTreesAround(names, operation) ? frozen.freeze(kept) : Step.WAIT;
+    return durability.giveUpTreesAround(names, command) ? frozen.freeze(kept) : Step.WAIT;
   }
 
   /**
@@ -343,8 +344,9 @@ final class DelegationState {
 
   Step onAllowanceRequest(RequestAllowance request, Caller caller) {
     if (names.knows(request.getInode())) {
-      Operation.Builder charge = Operation.newBuilder().setRequestAllowance(request);
-      return quotas.onRequest(names, request, caller, () -> apply(charge.build(), List.of(), null));
+      Description charge =
+          Description.of(Operation.newBuilder().setRequestAllowance(request).build());
+      return quotas.onRequest(names, request, caller, () -> apply(charge, List.of(), null));
     }
     boolean returns = returning.containsAny(List.of(request.getInode()));
     return returns ? new Step.BehindJournal(journal.position()) : Step.NONE;
@@ -358,26 +360,28 @@ final class DelegationState {
     for (long file : files.isEmpty() ? files : client.reportOpen(files)) {
       if (names.isClosed(file)) {
         Open.Builder open = Open.newBuilder().setInode(file).setNode(node);
-        Step unused = apply(Operation.newBuilder().setOpen(open).build(), List.of(), null);
+        Step unused =
+            apply(Description.of(Operation.newBuilder().setOpen(open).build()), List.of(), null);
       }
     }
   }
 
-  private Step.Applied apply(Operation asked, List<Long> footprint, @Nullable List<Long> trees) {
+  private Step.Applied apply(Description asked, List<Long> footprint, @Nullable List<Long> trees) {
     ReplicatedJournal replicated = journal.replicated;
-    Operation operation = replicated.withBackups(asked, names.backups().ofNewFile(asked), node);
+    int backups = names.backups().ofNewFile(asked.operation());
+    Operation operation = replicated.withBackups(asked.operation(), backups, node);
     Command command =
         Command.newBuilder()
             .setOperation(operation)
             .setStamp(Messages.time(clock.nextStamp()))
-            .setNewInode(operation.hasCreate() ? journal.takeNumber() : 0)
+            .setNewInode(asked.makesInode() ? journal.takeNumber() : 0)
             .build();
     Reply reply = names.apply(command);
     boolean done = reply.getErrno() == 0;
     if (done) {
       quotas.charge(names, operation);
       reply =
-          names.isEvictable(operation)
+          names.isEvictable(asked)
               ? reply.toBuilder().setEvictable(client.evictable()).build()
               : reply;
     } else { // it has changed nothing, and may be too large to be sent
@@ -387,7 +391,7 @@ final class DelegationState {
         done && operation.getCreate().getOpenForWrite() ? makeRegion(command, reply) : null;
     long number = journal.nextCommand();
     // Within the event, because the journal drops a command that is committed.
-    RequestProgress progress = done ? CommandProgress.of(operation) : RequestProgress.NONE;
+    RequestProgress progress = done ? asked.progress() : RequestProgress.NONE;
     progress.journaling(journal.id(), number, command.getNewInode());
     boolean safe = journal.add(command);
     if (safe) {
@@ -395,11 +399,11 @@ final class DelegationState {
     } else {
       progress.untraceable();
     }
-    Place place = durability.onApplied(names, operation, reply, footprint, trees);
+    Place place = durability.onApplied(names, asked, reply, footprint, trees);
     boolean optional = place == Place.THIS_HOST;
     Step.Transfer transfer = replicated.add(node, journal.id(), number, command, made, optional);
     safe &= place != Place.LOG;
-    if (safe && optional && done && Durability.isChange(operation)) {
+    if (safe && optional && done && Durability.isChange(asked)) {
       safe = journal.acknowledge(journal.position());
     }
     return new Step.Applied(

@@ -1,6 +1,6 @@
 package io.regionfs.delegation;
 
-import io.regionfs.proto.Operation;
+import io.regionfs.meta.Description;
 import io.regionfs.proto.Removal;
 import io.regionfs.proto.RemovalList;
 import io.regionfs.proto.Reply;
@@ -17,9 +17,9 @@ final class DistantFiles {
    * Whether the command makes such a file. Its home must not have bytes of a file that the service
    * never hears of.
    */
-  static boolean isMade(Operation operation, Reply reply, int node) {
+  static boolean isMade(Description command, Reply reply, int node) {
     int home = reply.getAttributes().getHome();
-    return operation.hasCreate() && home != 0 && home != node;
+    return command.makesInode() && home != 0 && home != node;
   }
 
   /**

@@ -1,12 +1,11 @@
 package io.regionfs.delegation;
 
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.Trait;
 import io.regionfs.metaserver.state.DelegatedNamespace;
 import io.regionfs.metaserver.state.Delegations;
-import io.regionfs.metaserver.state.Footprint;
-import io.regionfs.metaserver.state.LeaseBound;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
-import io.regionfs.proto.SetAttributes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -48,8 +47,8 @@ final class Durability {
   }
 
   /** Whether a program would miss the command. */
-  static boolean isChange(Operation operation) {
-    return !LeaseBound.is(operation) && !operation.hasRequestAllowance();
+  static boolean isChange(Description command) {
+    return !command.is(Trait.LEASE_BOUND) && !command.operation().hasRequestAllowance();
   }
 
   void onRenewed(DelegatedNamespace names, boolean saysAlone) {
@@ -81,13 +80,13 @@ final class Durability {
    *
    * @return whether no reserved tree contains them
    */
-  boolean giveUpTreesAround(DelegatedNamespace names, Operation operation) {
+  boolean giveUpTreesAround(DelegatedNamespace names, Description command) {
     if (alone || journal.reserved.isEmpty()) {
       return true;
     }
     // A return may have cut the way up to a tree that is still reserved.
     boolean free = !journal.returnsAny();
-    for (long directory : Footprint.directories(operation)) {
+    for (long directory : command.directories()) {
       free &= journal.reserved.giveUp(names.wayUp(directory));
     }
     return free;
@@ -95,13 +94,13 @@ final class Durability {
 
   /** The trees that a command changes; null if it reaches beyond private trees. */
   @Nullable List<Long> treesOf(
-      DelegatedNamespace names, Operation operation, List<Long> footprint) {
-    if (!LeaseBound.is(operation)) {
+      DelegatedNamespace names, Description command, List<Long> footprint) {
+    if (!command.is(Trait.LEASE_BOUND)) {
       footprint.forEach(inode -> names.privateInodes().onUse(names.directoryOf(inode)));
     }
-    return alone && names.backups().ofNewFile(operation) == 0
+    return alone && names.backups().ofNewFile(command.operation()) == 0
         ? ReservedTrees.EVERYTHING
-        : names.privateInodes().treesOf(operation, footprint);
+        : names.privateInodes().treesOf(command, footprint);
   }
 
   /** Whether the inode stays with this node although its lease may have ended. */
@@ -121,17 +120,17 @@ final class Durability {
    */
   Place onApplied(
       DelegatedNamespace names,
-      Operation operation,
+      Description command,
       Reply reply,
       List<Long> footprint,
       @Nullable List<Long> trees) {
-    if (reply.getErrno() != 0 || !isChange(operation)) {
+    if (reply.getErrno() != 0 || !isChange(command)) {
       // a close must not free the bytes of a file that may return
       boolean frees =
           reply.getRemoval().getDeadInode() != 0 || reply.getRemovals().getRemovalsCount() > 0;
       return frees ? placeBehindShared() : Place.THIS_HOST;
     }
-    if (namesTooLate(operation, reply)) {
+    if (namesTooLate(command.operation(), reply)) {
       lastInDoubt = journal.position();
     }
     if (trees != null && areReserved(trees)) {
@@ -140,11 +139,11 @@ final class Durability {
     } else {
       lastShared = journal.position();
       journal.replicated.onUse();
-      if (precedesDistantWrite(names, operation, footprint)) {
+      if (precedesDistantWrite(names, command, footprint)) {
         return Place.LOG;
       }
     }
-    return DistantFiles.isMade(operation, reply, names.node()) || journal.isPending(lastInDoubt)
+    return DistantFiles.isMade(command, reply, names.node()) || journal.isPending(lastInDoubt)
         ? Place.LOG
         : placeBehindShared();
   }
@@ -158,28 +157,15 @@ final class Durability {
 
   /** Bytes at a third host must not outlive an earlier change of their file's mode or name. */
   private boolean precedesDistantWrite(
-      DelegatedNamespace names, Operation operation, List<Long> footprint) {
+      DelegatedNamespace names, Description command, List<Long> footprint) {
     boolean written = false;
     for (long file : footprint) {
       if (names.hasBytesBeyond(file, journal.replicated.hosts())) {
-        lastOfAccess = changesAccess(operation) ? journal.position() : lastOfAccess;
+        lastOfAccess = command.is(Trait.CHANGES_ACCESS) ? journal.position() : lastOfAccess;
         written |= names.isWritten(file);
       }
     }
     return written && journal.isPending(lastOfAccess);
-  }
-
-  private static boolean changesAccess(Operation operation) {
-    SetAttributes set = operation.getSetAttributes();
-    return switch (operation.getOperationCase()) {
-      case LINK, REMOVE, RENAME, SET_XATTR, REMOVE_XATTR -> true;
-      default ->
-          set.hasMode()
-              || set.hasUid()
-              || set.hasGid()
-              || set.getKillCapability()
-              || set.getKillModeBits();
-    };
   }
 
   /** The end of the lease frees an unnamed file, if the service has it without its first name. */

@@ -1,5 +1,7 @@
 package io.regionfs.delegation;
 
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.Trait;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -221,7 +223,8 @@ final class JournalState {
    */
   boolean add(Command command) {
     try {
-      files.append(node, id, queue.next(), command, mayBeLost(command.getOperation()));
+      files.append(
+          node, id, queue.next(), command, mayBeLost(Description.of(command.getOperation())));
     } catch (IOException e) {
       LOG.debug("A command is not in the journal", e);
       unwritten = queue.next();
@@ -235,12 +238,8 @@ final class JournalState {
    * Whether the command means nothing once this process has ended, because it only ends an open or
    * begins one for reading. The node's next process joins the cluster, which ends all of them.
    */
-  static boolean mayBeLost(Operation operation) {
-    return switch (operation.getOperationCase()) {
-      case OPEN -> !operation.getOpen().getWrite();
-      case CLOSE, CLOSE_FILES -> true;
-      default -> false;
-    };
+  static boolean mayBeLost(Description command) {
+    return command.is(Trait.LEASE_BOUND) && !command.is(Trait.LOCKS);
   }
 
   /** All commands up to now. */

@@ -1,7 +1,7 @@
 package io.regionfs.delegation;
 
-import io.regionfs.metaserver.state.Footprint;
-import io.regionfs.proto.Operation;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.Trait;
 import java.util.List;
 
 /**
@@ -29,21 +29,15 @@ final class KnownParents {
   }
 
   /** The directories in which an operation changes something, as far as they are known. */
-  List<Long> changedBy(Operation operation) {
-    long inode =
-        switch (operation.getOperationCase()) {
-          case SET_ATTRIBUTES -> operation.getSetAttributes().getInode();
-          case SET_XATTR -> operation.getSetXattr().getInode();
-          case REMOVE_XATTR -> operation.getRemoveXattr().getInode();
-          case OPEN -> operation.getOpen().getWrite() ? operation.getOpen().getInode() : 0;
-          default -> 0;
-        };
-    return parentOf(inode, operation);
+  List<Long> changedBy(Description command) {
+    boolean changesSubject =
+        command.is(Trait.DELEGABLE) && command.is(Trait.WRITES) && command.target() == null;
+    return parentOf(changesSubject ? command.subject() : 0, command);
   }
 
   /** The directory of a file that an operation changes; if unknown, those of the changed names. */
-  List<Long> parentOf(long inode, Operation operation) {
+  List<Long> parentOf(long inode, Description command) {
     long parent = inode != 0 && inodes[place(inode)] == inode ? parents[place(inode)] : 0;
-    return parent == 0 ? Footprint.directories(operation) : List.of(parent);
+    return parent == 0 ? command.directories() : List.of(parent);
   }
 }

@@ -2,9 +2,9 @@ package io.regionfs.delegation;
 
 import io.regionfs.delegation.JournalState.Position;
 import io.regionfs.meta.AllowanceService.Allowance;
-import io.regionfs.meta.CommandProgress;
 import io.regionfs.meta.DelegatedDirectories;
 import io.regionfs.meta.DelegatedQuotas;
+import io.regionfs.meta.Description;
 import io.regionfs.meta.JournalBackups;
 import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.HeapNeeds;
@@ -152,29 +152,29 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
 
   @Override
   public @Nullable Reply execute(Operation.Builder builder) {
-    Operation operation = builder.build();
-    makeRoom(operation);
-    if (isUnused() && parents.changedBy(operation).isEmpty()) {
+    Description command = Description.of(builder.build());
+    makeRoom(command);
+    if (isUnused() && parents.changedBy(command).isEmpty()) {
       return null;
     }
     Caller caller = caller();
-    Step last = takeSteps(caller, state -> state.onCommand(operation, caller));
+    Step last = takeSteps(caller, state -> state.onCommand(command, caller));
     while (last instanceof Step.Applied applied) {
       try {
         if (secure(applied, caller)) {
           return applied.reply();
         }
       } catch (FsException e) {
-        if (operation.getCreate().getOpenBy() != 0) {
+        if (command.operation().getCreate().getOpenBy() != 0) {
           service.onUnclaimedOpen(applied.reply());
         }
         throw e;
       }
-      CommandProgress.of(operation).undone();
+      command.progress().undone();
       if (applied.newInode() != 0) {
         regions.drop(new InodeId(applied.newInode()));
       }
-      last = takeSteps(caller, state -> state.onCommand(operation, caller));
+      last = takeSteps(caller, state -> state.onCommand(command, caller));
     }
     if (last instanceof Step.Forward forward) {
       try {
@@ -219,8 +219,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   }
 
   /** Returns all directories if the heap is full. The service then decides about the operation. */
-  private void makeRoom(Operation operation) {
-    long bytes = holdsAny.getAsBoolean() || heap.isFull() ? HeapNeeds.of(operation) : 0;
+  private void makeRoom(Description command) {
+    long bytes = holdsAny.getAsBoolean() || heap.isFull() ? HeapNeeds.of(command) : 0;
     if (bytes != 0 && !heap.admits(bytes) && holdsAny.getAsBoolean()) {
       giveBack(events.call(DelegationState::beginReturnOfAll));
     }

@@ -3,8 +3,8 @@ package io.regionfs.delegation;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.DelegatedDirectories.Service;
+import io.regionfs.meta.Description;
 import io.regionfs.meta.Messages;
-import io.regionfs.metaserver.state.NamedInodes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -274,7 +274,7 @@ final class RefusedJournal {
               + " to "
               + name(rename.getNewParent(), rename.getNewName());
       case SET_ATTRIBUTES, SET_XATTR, REMOVE_XATTR ->
-          "change attributes of inode " + NamedInodes.of(operation).get(0);
+          "change attributes of inode " + Description.of(operation).subject();
       default -> null;
     };
   }

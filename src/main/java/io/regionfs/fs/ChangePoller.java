@@ -1,9 +1,10 @@
 package io.regionfs.fs;
 
 import io.regionfs.data.Region;
+import io.regionfs.data.Regions;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.pages.InodePages;
-import io.regionfs.fs.pages.TwinEvictor;
-import io.regionfs.model.Errno;
+import io.regionfs.meta.Metadata;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
@@ -13,52 +14,53 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps mappings of files up to date while others change the files ({@link Coherence#NOTIFY}).
+ * Brings other hosts' changes into the pages that the kernel uses without asking: those of
+ * mappings, and those of sendfile(2) and splice(2).
  *
- * <p>While the kernel keeps pages of a file, a thread reads the file's size and times from its home
- * every {@link #TICK}, one-sided. If they have changed, the kernel drops the pages.
+ * <p>While the kernel keeps pages of a file without a lease, a thread reads the file's size and
+ * times at {@linkplain PagePauses intervals}, one-sided. If they have changed, the kernel drops the
+ * outdated pages.
  *
- * <p>If the home passes the file through to its kernel, its size and times do not show stores
- * through mappings there. The pages of such a file are dropped at every tick.
+ * <p>Size and times do not show stores by passthrough at the home. With {@link Coherence#NOTIFY},
+ * such a file counts as changed at every poll. Thread-safe, without locks.
  */
 final class ChangePoller implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ChangePoller.class);
-  static final Duration TICK = Duration.ofMillis(20);
-
-  /**
-   * A file is no longer polled after this many ticks without pages in the kernel. Polling begins
-   * again when the kernel gets pages.
-   */
-  private static final int IDLE_TICKS = 50;
 
   /** Time until a home that did not answer is asked again. */
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
-  private static final int THREADS = 4;
+  /** About what it costs a program to fetch dropped pages again. */
+  private static final long FAULT_NANOS_PER_BYTE = 1;
 
+  private static final int COMPARED_BYTES = 256 << 10;
+  private static final int THREADS = 16;
+
+  private final Environment environment;
+  private final Metadata metadata;
+  private final Regions regions;
   private final OpenInodes inodes;
-  private final TwinEvictor evictor;
-  private final Predicate<InodeId> needsRefresh;
-  private final Map<InodeId, Watched> watched = new ConcurrentHashMap<>();
+  private final Coherence coherence;
+  private final Predicate<InodeId> isCurrent;
+  private final Map<InodePages, Watched> watched = new ConcurrentHashMap<>();
   private final Workers workers;
 
-  /** Used by one task at a time. */
+  /** Used by one task at a time, except for {@link #recalled}. */
   private static final class Watched {
     final InodePages pages;
-    @Nullable RegionStat seen;
 
     /**
-     * Whether the file had changed at the last tick. Its pages are then dropped once more, because
-     * another write at the same time may not show in the times.
+     * Whether the next poll looks for outdated pages in any case. A write just after another one
+     * may not show in the times, and a READ in progress may bring old bytes.
      */
-    boolean changed;
+    boolean unsure;
 
-    int idle;
+    /** Whether a lease has ended since the poll began. */
+    volatile boolean recalled;
 
     Watched(InodePages pages) {
       this.pages = pages;
@@ -66,82 +68,133 @@ final class ChangePoller implements AutoCloseable {
   }
 
   /**
-   * The caller closes the inodes and the evictor.
-   *
-   * @param needsRefresh see {@link FileSystem.ForgetListener#needsRefresh}
+   * @param isCurrent see {@link FileSystem.ForgetListener#hasCurrentPages}
    */
   ChangePoller(
       Environment environment,
+      Metadata metadata,
+      Regions regions,
       OpenInodes inodes,
-      TwinEvictor evictor,
-      Predicate<InodeId> needsRefresh) {
-    this.needsRefresh = needsRefresh;
+      Coherence coherence,
+      Predicate<InodeId> isCurrent) {
+    this.environment = environment;
+    this.metadata = metadata;
+    this.regions = regions;
     this.inodes = inodes;
-    this.evictor = evictor;
+    this.coherence = coherence;
+    this.isCurrent = isCurrent;
     this.workers = new Workers(environment, "page-watch", THREADS);
   }
 
-  /** The kernel is about to get pages of this file: polls the file from now on. */
-  void given(InodePages pages) {
-    Watched known = watched.get(pages.inode());
-    if (known == null || known.pages != pages) {
-      Watched made = new Watched(pages);
-      watched.put(pages.inode(), made);
-      workers.schedule(TICK, () -> look(made));
+  /** The kernel is about to get pages of this file. */
+  void onGiven(InodePages pages) {
+    if (!watched.containsKey(pages) && mayChange(pages.inode())) {
+      onUnleased(pages);
     }
   }
 
-  private void look(Watched one) {
+  /** Other hosts may change the file from now on. Does not wait. */
+  void onUnleased(InodePages pages) {
+    if (coherence == Coherence.NONE || !pages.mayBeKept()) {
+      return;
+    }
+    Watched made = new Watched(pages);
+    Watched now =
+        watched.merge(
+            pages,
+            made,
+            (known, unused) -> {
+              known.recalled = true;
+              return known;
+            });
+    if (now == made) {
+      workers.schedule(PagePauses.SHORTEST, () -> poll(made));
+    }
+  }
+
+  /** False if the pages have all that other hosts wrote before the current lease. */
+  boolean isWatching(InodePages pages) {
+    return watched.containsKey(pages);
+  }
+
+  /** Memory that a program lends also changes under a lease. */
+  private boolean mayChange(InodeId inode) {
+    return metadata.leasedNanos(inode) == 0
+        || (coherence == Coherence.NOTIFY && !isCurrent.test(inode));
+  }
+
+  private void poll(Watched one) {
     InodeId inode = one.pages.inode();
-    if (inodes.pages(inode) != one.pages || watched.get(inode) != one) {
-      watched.remove(inode, one);
+    if (inodes.pages(inode) != one.pages) {
+      watched.remove(one.pages);
       return;
     }
-    if (!one.pages.mayBeKept() && ++one.idle > IDLE_TICKS) {
-      watched.remove(inode, one);
-      if (one.pages.mayBeKept()) {
-        given(one.pages); // the kernel has just got some
-      }
-      return;
-    }
-    Duration pause = TICK;
+    Duration pause = PAUSE;
     try {
-      if (one.pages.mayBeKept()) {
-        one.idle = 0;
-        if (needsRefresh.test(inode)) {
-          compare(one);
-        }
+      one.recalled = false;
+      boolean last = !mayChange(inode);
+      boolean needed = one.pages.mayBeKept() && !isCurrent.test(inode);
+      long workNanos = needed ? update(one) : 0;
+      if ((!needed || (last && !one.unsure)) && tryEnd(one)) {
+        return;
       }
+      pause =
+          coherence == Coherence.NOTIFY
+              ? PagePauses.SHORTEST
+              : PagePauses.after(workNanos, watched.size());
     } catch (FsException e) {
       LOG.debug("whether inode {} has changed is not known: {}", inode, e.getMessage());
-      pause = PAUSE;
-      if (e.errno() == Errno.EINTR) {
-        return; // the mount ends
-      }
     } catch (RuntimeException e) {
       LOG.error("pages of inode {} are not kept up to date", inode, e);
-      pause = PAUSE;
     }
-    workers.schedule(pause, () -> look(one));
+    workers.schedule(pause, () -> poll(one));
   }
 
-  private void compare(Watched one) {
+  private boolean tryEnd(Watched one) {
+    boolean ended =
+        watched.computeIfPresent(one.pages, (pages, same) -> one.recalled ? one : null) == null;
+    if (ended) {
+      onGiven(one.pages); // the kernel may just have got some
+    }
+    return ended;
+  }
+
+  /** Returns what the update costs, in nanoseconds. */
+  private long update(Watched one) {
     try (var hold = inodes.pin(one.pages.inode())) {
       if (hold == null) {
-        // The pages came without the region, as those of a small file do. The next read attaches
-        // it.
-        evictor.drop(one.pages);
-        return;
+        // The pages came without the region, as those of a small file do.
+        one.pages.drop(0, Long.MAX_VALUE);
+        return 0;
       }
       Region region = hold.inode().region();
       RegionStat now = region.stat();
-      boolean changed = region.isPassedThroughAtHome() || !now.equals(one.seen);
-      one.seen = now;
-      if (changed || one.changed) {
-        evictor.drop(one.pages);
+      boolean changed =
+          !now.equals(one.pages.updatedTo())
+              || (coherence == Coherence.NOTIFY && region.isPassedThroughAtHome());
+      if (!changed && !one.unsure) {
+        return 0;
       }
-      one.changed = changed;
+      boolean reading = one.pages.isBeingFilled() && one.pages.hasAllTwins();
+      long workNanos = dropOutdated(one.pages, region);
+      one.pages.onUpdatedTo(now);
+      one.unsure = changed || reading;
+      return workNanos;
     }
+  }
+
+  private long dropOutdated(InodePages pages, Region region) {
+    long start = environment.nanos();
+    long droppedBytes;
+    if (pages.hasAllTwins() && coherence != Coherence.NOTIFY) {
+      try (TransferBuffer buffer = regions.newBuffer(COMPARED_BYTES)) {
+        droppedBytes = pages.dropChanged(region, buffer);
+      }
+    } else {
+      droppedBytes = pages.keptBytes();
+      pages.drop(0, Long.MAX_VALUE);
+    }
+    return environment.nanos() - start + droppedBytes * FAULT_NANOS_PER_BYTE;
   }
 
   @Override

@@ -5,9 +5,9 @@ import java.util.Locale;
 
 /** When the pages that the kernel keeps for mappings are brought up to date. */
 public enum Coherence {
-  /** When the file is opened, and when a program takes or releases a lock. */
+  /** When the file is opened or locked, and soon after another host has written it. */
   OPEN,
-  /** As OPEN, and soon after the file has changed. */
+  /** As OPEN, but at a fixed interval, and also after stores by passthrough at the home. */
   NOTIFY,
   /**
    * Only when a program asks: with {@code regionfs refresh} or the attribute {@code

@@ -7,6 +7,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.Exporter;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.Inspections;
 import io.regionfs.posix.ProcessWatch;
 import io.regionfs.posix.Processes;
 import io.regionfs.threads.Environment;
@@ -70,7 +71,10 @@ final class ExportedFiles implements AutoCloseable {
    */
   static Exporter of(int thread) {
     int pid = thread <= 0 ? 0 : Processes.processOf(thread);
-    long start = pid == 0 ? 0 : Processes.startOf(pid);
+    long start = pid == 0 ? 0 : Inspections.PATIENT.of(pid, () -> Processes.startOf(pid), -1L);
+    if (start < 0) {
+      throw new FsException(Errno.EAGAIN, "process " + pid + " is starting a program: try again");
+    }
     if (start == 0) {
       throw new FsException(Errno.ESRCH, "this node sees no process " + thread);
     }

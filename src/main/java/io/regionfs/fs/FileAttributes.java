@@ -16,6 +16,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -33,6 +34,7 @@ import org.slf4j.LoggerFactory;
 final class FileAttributes {
   private static final Logger LOG = LoggerFactory.getLogger(FileAttributes.class);
 
+  private static final int PAGE_BYTES = 4096;
   private static final AttributeChange NOTHING = AttributeChange.of(Kill.NOTHING);
 
   private final Environment environment;
@@ -52,14 +54,49 @@ final class FileAttributes {
    * replaced by the home's values.
    */
   Attributes merged(Attributes committed) {
+    InodePages before = inodes.pages(committed.inode());
+    long writes = before == null ? 0 : before.writes();
     Attributes current = atHome(committed);
-    Attributes merged = current != null ? current : committed;
+    Attributes merged = current != null ? current : withoutHome(committed);
     inodes.sizeOutdated(committed.inode(), current == null);
     InodePages pages = inodes.pages(committed.inode());
     if (pages != null) {
-      pages.sizeTold(merged.size());
+      pages.sizeTold(merged.size(), writes);
     }
     return inodes.withAccessTime(merged);
+  }
+
+  /**
+   * A file that may have lost bytes must not pass as empty, because tar(1) and sendfile(2) do not
+   * read such a file. So it shows one byte, which is never stored and whose read fails. It also
+   * shows a page of memory, or {@code tar --sparse} would take it for a hole.
+   */
+  private Attributes withoutHome(Attributes committed) {
+    if (committed.size() == 0 && isNotMadeYet(committed)) {
+      return committed;
+    }
+    return committed.with(
+        new RegionStat(
+            Math.max(1, committed.size()),
+            Math.max(PAGE_BYTES, committed.allocatedBytes()),
+            committed.mtime(),
+            committed.ctime()));
+  }
+
+  /** Whether the home had no region only because the file's first writer had not reached it. */
+  private boolean isNotMadeYet(Attributes file) {
+    try {
+      if (!metadata.node(file.home()).alive()) {
+        return false;
+      }
+      boolean unused = regions.isEmpty(file.inode(), file.home()); // it may be written by now
+      return true;
+    } catch (FsException e) {
+      acceptLoss(file, e);
+      // After a reboot, a home cannot tell that for the inode numbers that were given out before.
+      Duration age = Duration.between(file.ctime(), environment.timeOfDay());
+      return age.abs().compareTo(OpenRegion.ATTACH_GRACE) < 0;
+    }
   }
 
   /** Null if only a lost home knew the size. */

@@ -16,7 +16,6 @@ import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -243,7 +242,7 @@ final class FileLocks {
       unlock(holder, request, mapped);
       return;
     }
-    endFormerOwner(request, request::flock);
+    endFormerOwner(request);
     if (state.lost() || table.isLost(holder)) {
       throw lost();
     }
@@ -295,7 +294,7 @@ final class FileLocks {
         if (isKept(lostLeases) && table.taken(holder, request, this, lostLeases, others)) {
           return;
         }
-        endFormerOwner(request, request::flock);
+        endFormerOwner(request);
       }
     } catch (FsException e) {
       if (granted) {
@@ -322,11 +321,19 @@ final class FileLocks {
     }
   }
 
-  /** See {@link OpenFile#endFormerOwner}. */
-  void endFormerOwner(LockRequest request, BooleanSupplier ownedByFile) {
+  /** See {@link OpenFile#formerOwners}. */
+  List<Long> formerOwners(LockRequest request) {
+    Holder holder = new Holder(inode, request.owner(), request.flock());
+    return table.holders(this).contains(holder)
+        ? List.of()
+        : table.others(holder, this).stream().map(other -> other.handle).toList();
+  }
+
+  /** The owner of a flock is an open file, so any other file with that owner has been closed. */
+  private void endFormerOwner(LockRequest request) {
     for (FileLocks other :
         table.others(new Holder(inode, request.owner(), request.flock()), this)) {
-      if (other.closing || ownedByFile.getAsBoolean()) {
+      if (other.closing || request.flock()) {
         other.closeInterruptibly();
       }
     }

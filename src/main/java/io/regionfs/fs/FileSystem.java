@@ -196,8 +196,8 @@ public interface FileSystem {
   }
 
   /**
-   * Whether the kernel should cache the file's bytes under a lease. It should not if they are at
-   * this host, or if they can change although nobody has the file open for writing.
+   * Whether the kernel should cache the file's bytes under a lease. It should not if it can use
+   * them in place, or if they can change although nobody has the file open for writing.
    */
   default boolean isCacheable(Attributes file) {
     return false;
@@ -279,6 +279,11 @@ public interface FileSystem {
      */
     default boolean needsRefresh(InodeId inode) {
       return true;
+    }
+
+    /** Whether no other host can have written the file since the kernel read its pages. */
+    default boolean hasCurrentPages(InodeId inode) {
+      return false;
     }
 
     /**

@@ -74,7 +74,7 @@ final class HomeAttribute {
 
   private NodeId hostFor(String wish) {
     if (wish.equals(HomeChoice.EMPTIEST)) {
-      return choice.choose(wish);
+      return choice.emptiestOfAll();
     }
     return metadata.nodes().stream()
         .filter(

@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import io.regionfs.data.HostSurvey;
 import io.regionfs.data.Regions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
@@ -8,38 +9,36 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.placement.Placer;
 import io.regionfs.threads.Environment;
-import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Chooses the home of a new file: this host while it has room, then the emptiest one. A directory
  * can ask for another choice. A host that is away, is drained, changes nothing or lends no memory
  * is never chosen.
  *
- * <p>While this host has room, that costs no call. Otherwise the list of nodes is read at most once
- * a second.
+ * <p>While this host has room, that costs no call. Any other host is asked first ({@link
+ * HostSurvey}).
  */
 final class HomeChoice {
   static final String HERE = "here";
   static final String EMPTIEST = "emptiest";
 
-  /** After a change of its leader, the service does not know how much memory the nodes lend. */
-  private static final long UNKNOWN_NANOS = TimeUnit.SECONDS.toNanos(10);
-
-  private static final Duration RETRY = Duration.ofMillis(100);
+  /** So many hosts that seem full are asked too, for one file. They may be the emptiest by now. */
+  private static final int MOST_DOUBTED = 3;
 
   private final Environment environment;
   private final Metadata metadata;
   private final Regions regions;
   private final NodeId self;
+  private final HostSurvey survey;
 
   HomeChoice(Environment environment, Metadata metadata, Regions regions, NodeId self) {
     this.environment = environment;
     this.metadata = metadata;
     this.regions = regions;
     this.self = self;
+    this.survey = new HostSurvey(environment, metadata, regions);
   }
 
   /**
@@ -54,10 +53,10 @@ final class HomeChoice {
   }
 
   boolean takesFiles(NodeId host) {
-    return metadata.recentNodes().stream()
-        .anyMatch(
-            node ->
-                node.id().equals(host) && node.isLender() && !isUnknown(node) && !node.drained());
+    List<ClusterNode> asked =
+        survey.hints().stream().filter(node -> node.id().equals(host)).toList();
+    return (host.equals(self) ? asked : survey.ask(asked).hosts())
+        .stream().anyMatch(node -> node.isLoadKnown() && node.mayTakeFiles());
   }
 
   private NodeId here() {
@@ -66,57 +65,50 @@ final class HomeChoice {
 
   /** The named host if it has room. Otherwise, a file is made as if the directory did not ask. */
   private NodeId named(String name) {
-    for (long start = environment.nanos(); true; pause()) {
-      ClusterNode node =
-          metadata.recentNodes().stream()
-              .filter(one -> one.name().equals(name) && !one.readOnly())
-              .findFirst()
-              .orElse(null);
-      if (node == null || node.id().equals(self) || environment.nanos() - start > UNKNOWN_NANOS) {
-        return here();
-      }
-      if (!isUnknown(node)) { // otherwise it may be drained
-        boolean hasRoom = Regions.hasRoom(node.capacityBytes(), node.usedBytes());
-        return hasRoom && !node.drained() ? node.id() : here();
-      }
+    if (metadata.recentNodes().stream()
+        .anyMatch(node -> node.id().equals(self) && node.name().equals(name))) {
+      return here();
     }
+    List<NodeId> found =
+        survey.find(1, node -> node.name().equals(name), node -> node.hasRoomFor(0));
+    return found.isEmpty() ? here() : found.get(0);
   }
 
   /** Other hosts than a file's home, the emptiest first. */
   List<NodeId> others(NodeId home, int most) {
-    return Placer.among(metadata.recentNodes()).except(List.of(home)).emptiest(most, 0);
-  }
-
-  private static boolean isUnknown(ClusterNode node) {
-    return node.fabric().isEmpty();
+    return survey.find(most, node -> !node.id().equals(home), node -> node.hasRoomFor(0));
   }
 
   private NodeId emptiest() {
-    long start = environment.nanos();
-    while (true) {
-      List<ClusterNode> nodes =
-          metadata.recentNodes().stream().filter(node -> !node.readOnly()).toList();
-      Optional<NodeId> chosen = Placer.among(nodes).forNewFile(environment.random());
-      if (chosen.isPresent()) {
-        return chosen.get();
-      }
-      if (nodes.stream().noneMatch(HomeChoice::isUnknown)
-          || environment.nanos() - start > UNKNOWN_NANOS) {
-        throw new FsException(
-            Errno.ENOSPC,
-            nodes.stream().anyMatch(ClusterNode::drained)
-                ? "all hosts that lend memory are drained: run 'regionfs drain --undo HOST'"
-                : "no living host lends memory: mount on one with --memory first");
-      }
-      pause();
+    List<ClusterNode> hints = survey.hints();
+    NodeId likely = Placer.among(hints).forNewFile(environment.random()).orElse(NodeId.NONE);
+    List<ClusterNode> asked = new ArrayList<>(hints);
+    asked.removeIf(node -> node.hasRoomFor(0) || node.id().equals(likely));
+    while (asked.size() > MOST_DOUBTED) {
+      asked.remove(environment.random().nextInt(asked.size()));
     }
+    if (asked.isEmpty() && likely.equals(self) && regions.hasRoom()) {
+      return self;
+    }
+    hints.stream().filter(node -> node.id().equals(likely)).forEach(asked::add);
+    List<ClusterNode> withRoom =
+        survey.ask(asked).hosts().stream().filter(node -> node.hasRoomFor(0)).toList();
+    return Placer.among(withRoom).forNewFile(environment.random()).orElseGet(this::emptiestOfAll);
   }
 
-  private void pause() {
-    try {
-      environment.sleep(RETRY);
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted while it looked for a home", e);
-    }
+  /** Asks every host. The result may be full: an empty file needs no memory. */
+  NodeId emptiestOfAll() {
+    return Placer.among(survey.askAll(any -> true, false).hosts())
+        .forNewFile(environment.random())
+        .or(() -> survey.find(1, any -> true, any -> true).stream().findFirst())
+        .orElseThrow(this::noHost);
+  }
+
+  private FsException noHost() {
+    return new FsException(
+        Errno.ENOSPC,
+        survey.askAll(any -> true, false).hosts().stream().anyMatch(ClusterNode::drained)
+            ? "all hosts that lend memory are drained: run 'regionfs drain --undo HOST'"
+            : "no living host lends memory: mount on one with --memory first");
   }
 }

@@ -7,6 +7,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.RegionStat;
 import io.regionfs.threads.Environment;
 import java.time.Instant;
 import java.util.Iterator;
@@ -137,42 +138,21 @@ final class KnownDirectories {
   }
 
   private static Attributes withoutLinks(Attributes last) {
-    return new Attributes(
-        last.inode(),
-        last.type(),
-        last.mode(),
-        last.uid(),
-        last.gid(),
-        0,
-        0,
-        0,
-        last.atime(),
-        last.mtime(),
-        last.ctime(),
-        last.btime(),
-        last.home(),
-        false,
-        false);
+    RegionStat empty = new RegionStat(0, 0, last.mtime(), last.ctime());
+    return new Attributes(last.identity(), last.access(), 0, empty, last.atime(), last.storage());
   }
 
   private Attributes changed(Attributes last, AttributeChange change) {
     Instant now = environment.timeOfDay();
-    return new Attributes(
-        last.inode(),
-        last.type(),
-        change.mode() != null ? change.mode() : last.mode(),
-        change.uid() != null ? change.uid() : last.uid(),
-        change.gid() != null ? change.gid() : last.gid(),
-        0,
-        0,
-        0,
-        time(change.atime(), last.atime(), now),
-        time(change.mtime(), last.mtime(), now),
-        now,
-        last.btime(),
-        last.home(),
-        false,
-        false);
+    var access =
+        new Attributes.Access(
+            change.mode() != null ? change.mode() : last.mode(),
+            change.uid() != null ? change.uid() : last.uid(),
+            change.gid() != null ? change.gid() : last.gid(),
+            /* capability= */ false);
+    RegionStat empty = new RegionStat(0, 0, time(change.mtime(), last.mtime(), now), now);
+    Instant atime = time(change.atime(), last.atime(), now);
+    return new Attributes(last.identity(), access, 0, empty, atime, last.storage());
   }
 
   private static Instant time(@Nullable TimeChange change, Instant last, Instant now) {

@@ -5,6 +5,9 @@ import io.regionfs.model.InodeId;
 
 /** A directory being listed. */
 public interface OpenDirectory extends AutoCloseable {
+  /** The cookie of "..". */
+  long AFTER_DOTS = 2;
+
   /**
    * Offers the entries after the cookie (0: all) to the receiver, "." and ".." first. Ends when the
    * receiver returns false or the directory ends. Entries that exist throughout are offered exactly

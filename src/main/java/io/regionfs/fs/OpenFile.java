@@ -10,7 +10,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.restart.LockRecords;
-import java.util.function.BooleanSupplier;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -132,13 +132,13 @@ public interface OpenFile extends AutoCloseable {
   }
 
   /**
-   * Ends the locks of closed files whose owner's number the kernel has given to this request.
-   * Otherwise {@link #lock} takes over their bytes, ahead of those who wait for them.
-   *
-   * @param ownedByFile whether the owner is this file rather than a process. Any other file with
-   *     that owner is closed then
+   * For an owner's first request through this file: the {@linkplain #recordLocks handles} of other
+   * files through which it has locks. These may be closed files, whose owner's number the kernel
+   * has used again. Until their close, {@link #lock} takes over their bytes ahead of all waiters.
    */
-  default void endFormerOwner(LockRequest request, BooleanSupplier ownedByFile) {}
+  default List<Long> formerOwners(LockRequest request) {
+    return List.of();
+  }
 
   /** Whether a {@link #lock} that does not wait will probably need no call. */
   default boolean grantsLocks() {

@@ -13,8 +13,14 @@ record OpenFlags(boolean read, boolean write, boolean truncate, boolean marksRea
   static final int O_RDWR = 2;
   static final int O_EXCL = 0200;
   static final int O_TRUNC = 01000;
+  static final int O_APPEND = 02000;
   static final int O_NOATIME = 01000000;
   private static final int O_ACCMODE = 3;
+
+  /** Whether an open with these flags neither reads nor changes the bytes that the file has. */
+  static boolean onlyAppend(int flags) {
+    return (flags & (O_ACCMODE | O_APPEND | O_TRUNC)) == (O_WRONLY | O_APPEND);
+  }
 
   static OpenFlags of(int flags) {
     int access = flags & O_ACCMODE;

@@ -322,6 +322,17 @@ final class OpenInodes implements AutoCloseable {
     return inode != null && inode.privileges().hasNoCapability();
   }
 
+  /** Whether a program has the file open. May wait for an open or a close. */
+  boolean isOpen(InodeId id) {
+    OpenInode inode = table.get(id);
+    return inode != null && inode.isOpen();
+  }
+
+  /** The inodes that {@link #size} counts. */
+  List<InodeId> all() {
+    return List.copyOf(table.keySet());
+  }
+
   /** The inodes that are passed through to the kernel. */
   List<InodeId> passed() {
     return table.values().stream().filter(OpenInode::isPassed).map(OpenInode::id).toList();

@@ -43,7 +43,7 @@ final class OpenRegion {
    * may want to use the region before it exists. If the home cannot tell that the file is empty,
    * that node waits this long before it considers the region lost.
    */
-  private static final Duration ATTACH_GRACE = Duration.ofSeconds(2);
+  static final Duration ATTACH_GRACE = Duration.ofSeconds(2);
 
   private static final long ATTACH_RETRY_MILLIS = 10;
 

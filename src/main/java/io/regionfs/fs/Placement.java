@@ -82,7 +82,7 @@ final class Placement {
 
   private int replicas(NewInode file) {
     String wanted = attribute(file.parent(), REPLICAS);
-    return wanted.matches("[1-3]") ? Integer.parseInt(wanted) : Math.max(1, file.replicas());
+    return wanted.matches("[1-3]") ? Integer.parseInt(wanted) : file.replicas();
   }
 
   /** Returns whether the directory asks for something else than was known. */

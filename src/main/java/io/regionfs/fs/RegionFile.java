@@ -14,8 +14,8 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.restart.LockRecords;
 import java.time.Instant;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -146,6 +146,7 @@ final class RegionFile implements OpenFile {
       } else {
         locks.write(() -> region.write(offset, source, position, length));
       }
+      hold.inode().pages().onWritten();
     } catch (FsException e) {
       throw explained(e);
     }
@@ -224,8 +225,9 @@ final class RegionFile implements OpenFile {
     locks.requireKept();
     Region region = regionIfWritten();
     try {
+      long writes = hold.inode().pages().writes();
       RegionStat stat = region == null ? EMPTY : region.stat();
-      hold.inode().pages().sizeTold(stat.size());
+      hold.inode().pages().sizeTold(stat.size(), writes);
       return stat;
     } catch (FsException e) {
       throw explained(e);
@@ -254,8 +256,8 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
-  public void endFormerOwner(LockRequest request, BooleanSupplier ownedByFile) {
-    locks.endFormerOwner(request, ownedByFile);
+  public List<Long> formerOwners(LockRequest request) {
+    return locks.formerOwners(request);
   }
 
   @Override
@@ -300,11 +302,16 @@ final class RegionFile implements OpenFile {
     locks.endPosixLocks(lockOwner);
     if (flags.write()) {
       hold.inode().requireUsable();
+      FsException failed = hold.inode().pages().takeUnreported();
+      if (failed != null) {
+        throw failed;
+      }
     }
   }
 
   @Override
   public void fsync(boolean dataOnly) {
+    var unused = hold.inode().pages().takeUnreported(); // the kernel has failed an earlier fsync
     locks.requireKept();
     Region region = regionIfWritten();
     if (region == null) {

@@ -19,7 +19,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.threads.Environment;
@@ -43,6 +42,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private static final int SYMLINK_MODE = 0777;
   private static final byte[] CAPABILITY = "security.capability".getBytes(StandardCharsets.UTF_8);
 
+  /** A file's first write-back costs more than a drop, so it is for files with many locks. */
+  private static final int LOCKS_THAT_DROP = 4;
+
   private final Environment environment;
   private final Metadata metadata;
   private final EvictionCalls evictions;
@@ -61,7 +63,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private final TwinEvictor evictor;
   private final Coherence coherence;
   private final ExportedFiles exporters;
-  private final @Nullable ChangePoller watch;
+  private final ChangePoller poller;
+  private final BorrowedFiles borrowed;
+  private final MappedStores stores;
   private final Lifetime lifetime;
   private final int replicas;
   private final HeldLocks locks = new HeldLocks();
@@ -99,13 +103,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.inodes =
         new OpenInodes(environment, metadata, regions, policy, evictor, options.accessTimes());
     this.emptyFiles = new EmptyFiles(inodes, regions);
-    this.watch =
-        coherence == Coherence.NOTIFY
-            ? new ChangePoller(environment, inodes, evictor, this::needsRefresh)
-            : null;
-    if (watch != null) {
-      evictor.onPagesGiven(watch::given);
-    }
+    this.poller =
+        new ChangePoller(environment, metadata, regions, inodes, coherence, this::hasCurrentPages);
+    this.borrowed = new BorrowedFiles(environment, metadata, regions, inodes, self);
+    this.stores = new MappedStores(environment, inodes, evictor);
+    evictor.onPagesGiven(this::onPagesGiven);
     this.exporters = new ExportedFiles(environment, metadata, regions, inodes);
     this.lifetime = options.lifetime();
     this.replicas = options.replicas();
@@ -255,21 +257,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       int device,
       Caller caller) {
     return metadata.create(
-        new NewInode(
-            parent,
-            name,
-            type,
-            mode & MODE_BITS,
-            caller.umask(),
-            caller.uid(),
-            caller.gid(),
-            target,
-            NodeId.NONE,
-            false,
-            false,
-            null,
-            device,
-            false));
+        new NewInode(parent, name, type, mode & MODE_BITS, caller).target(target).device(device));
   }
 
   @Override
@@ -282,6 +270,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     InodeId removed = metadata.cachedChild(parent, name);
     inodes.drop(metadata.unlink(parent, name));
     inodes.deferredCloses().sendRemoved(removed);
+  }
+
+  /** Sends the deferred closes of files that other hosts may have removed, which frees them. */
+  public void closeRemoved() {
+    inodes.deferredCloses().sendRemoved(null);
   }
 
   @Override
@@ -306,13 +299,16 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     OpenFlags wanted = OpenFlags.of(flags);
     evictions.opened(inode); // first, so that the answer to a recall cannot miss it
     OpenFile file = open(inode, wanted, caller);
-    if (wanted.truncate()) {
-      try {
-        inodes.truncate(inode, 0, wanted.kill(), caller); // also for a read-only open
-      } catch (RuntimeException e) {
-        file.closeAfter(e);
-        throw e;
+    try {
+      if (!OpenFlags.onlyAppend(flags)) {
+        borrowed.onOpened(inode);
       }
+      if (wanted.truncate()) {
+        inodes.truncate(inode, 0, wanted.kill(), caller); // also for a read-only open
+      }
+    } catch (RuntimeException e) {
+      file.closeAfter(e);
+      throw e;
     }
     return file;
   }
@@ -324,8 +320,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     OpenInodes.Hold hold = inodes.open(inode, wanted.write(), true);
     hold.inode().resumePassing(passed);
     if (!passed) {
-      boolean unused = hold.inode().pages().giveWithoutTwins(); // the kernel may have pages
+      hold.inode().pages().onInherited();
     }
+    onUnleased(inode);
     return file(hold, wanted, false, caller);
   }
 
@@ -388,6 +385,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       OpenInodes.Hold hold, OpenFlags flags, boolean keepsPages, Caller caller) {
     if (flags.read()) {
       hold.mayBeMapped();
+      borrowed.onReadable(hold.inode().id());
     }
     FileLocks fileLocks =
         new FileLocks(
@@ -401,9 +399,78 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
    * file, because a lock may protect data anywhere in it.
    */
   private void refreshAtLock(InodeId inode, boolean always) {
-    if (always || (coherence != Coherence.NONE && needsRefresh(inode))) {
+    InodePages pages = inodes.pages(inode);
+    // Without a lease, the drop is also for the size.
+    boolean nothingKept = pages == null || (!pages.mayBeKept() && leasedNanos(inode) > 0);
+    if (!always
+        && (coherence == Coherence.NONE
+            || nothingKept
+            || tryDeferRefresh(inode)
+            || !needsRefresh(inode))) {
+      return;
+    }
+    if (!always && pages != null && hasCurrentPages(inode) && pages.countLock() > LOCKS_THAT_DROP) {
+      evictor.writeBack(pages);
+    } else {
       refresh(inode);
     }
+  }
+
+  /**
+   * Another host has these files open, so it is to see the stores into their mappings here. Does
+   * not wait.
+   *
+   * @param opening whether the result completes only when earlier stores are written back
+   */
+  public CompletableFuture<Void> onBorrowed(List<InodeId> files, boolean opening) {
+    return stores.onBorrowed(files, opening);
+  }
+
+  /**
+   * Locks leave the pages of a file alone that no other host has open or stores. Such a host must
+   * attach the region before it reads, and that waits for the write-back.
+   */
+  private boolean tryDeferRefresh(InodeId inode) {
+    InodePages pages = inodes.pages(inode);
+    if (pages == null || !pages.isWritable() || !metadata.isDelegated(inode)) {
+      return false;
+    }
+    Attributes file = metadata.leasedAttributes(inode);
+    return file != null
+        && file.home().equals(self)
+        && file.layout().wanted() == 1
+        && !file.layout().hasSeveralParts()
+        && !poller.isWatching(pages)
+        && pages.tryDeferWriteBack();
+  }
+
+  /** Another host attaches the file's region. The result completes when it may read. */
+  public CompletableFuture<Void> onAttaching(InodeId inode) {
+    InodePages pages = inodes.pages(inode);
+    if (pages == null) {
+      return CompletableFuture.completedFuture(null);
+    }
+    return stores.onAttaching(pages);
+  }
+
+  private void onPagesGiven(InodePages pages) {
+    poller.onGiven(pages);
+    stores.follow(pages);
+  }
+
+  /** Other hosts may write the file from now on. */
+  private void onUnleased(InodeId inode) {
+    InodePages pages = inodes.pages(inode);
+    if (pages != null) {
+      poller.onUnleased(pages);
+      borrowed.onUnleased(inode);
+      var unused = stores.writeBackDeferred(pages); // the file may be getting copies
+    }
+  }
+
+  private boolean hasCurrentPages(InodeId inode) {
+    ForgetListener listener = forgetListener;
+    return listener != null && listener.hasCurrentPages(inode);
   }
 
   private boolean needsRefresh(InodeId inode) {
@@ -456,25 +523,13 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   /** A file with its home here, before {@link #placement} has chosen another. */
   private NewInode newFile(
       InodeId parent, @Nullable Name name, int mode, Caller caller, boolean open, int flags) {
-    return new NewInode(
-        parent,
-        name,
-        FileType.FILE,
-        mode & MODE_BITS,
-        caller.umask(),
-        caller.uid(),
-        caller.gid(),
-        ByteString.EMPTY,
-        self,
-        open,
-        open && OpenFlags.of(flags).write(),
-        lifetime == Lifetime.OWNER ? ExportedFiles.of(caller.pid()) : null,
-        0,
-        name == null && (flags & OpenFlags.O_EXCL) == 0,
-        null,
-        "",
-        Layout.plain(self),
-        replicas);
+    NewInode file =
+        new NewInode(parent, name, FileType.FILE, mode & MODE_BITS, caller)
+            .home(self)
+            .copies(replicas)
+            .linkable((flags & OpenFlags.O_EXCL) == 0)
+            .endingWith(lifetime == Lifetime.OWNER ? ExportedFiles.of(caller.pid()) : null);
+    return open ? file.opened(OpenFlags.of(flags).write()) : file;
   }
 
   private void watch(NewInode inode, Attributes made) {
@@ -580,7 +635,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public boolean isCacheable(Attributes file) {
     boolean local = !file.hasOrigin() && file.home().equals(self);
-    return local ? file.layout().hasSeveralParts() : !changesUnderLeases(file);
+    return local ? file.layout().hasSeveralParts() || !passesThrough() : !changesUnderLeases(file);
   }
 
   @Override
@@ -666,6 +721,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       if (listener != null) {
         listener.forget(inode);
       }
+      onUnleased(inode);
     }
 
     @Override
@@ -707,6 +763,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
         listener.refresh(inode);
       }
       exporters.recalled(inode);
+      onUnleased(inode);
     }
 
     @Override
@@ -718,6 +775,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
         listener.forgetAll();
         inodes.passed().forEach(listener::refresh);
       }
+      inodes.all().forEach(RegionFileSystem.this::onUnleased);
     }
   }
 
@@ -754,9 +812,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void close() {
     exporters.close();
-    if (watch != null) {
-      watch.close();
-    }
+    poller.close();
+    borrowed.close();
+    stores.close();
     evictor.close();
     inodes.close();
     smallFiles.close();

@@ -2,6 +2,7 @@ package io.regionfs.fuse;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.Inspections;
 import io.regionfs.posix.Processes;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -23,18 +24,21 @@ public final class ChangeFence {
 
   ChangeFence() {}
 
-  /** Makes the change, unless the mount is frozen. */
-  void pass(Runnable change) {
+  /** A change begins. {@link #check} and {@link #leave} must follow. */
+  void enter() {
     inProgress.incrementAndGet();
-    try {
-      Owner now = owner;
-      if (now != null && Processes.isRunning(now.pid, now.start)) {
-        throw new FsException(Errno.EROFS, "process " + now.pid + " is staging the files out");
-      }
-      change.run();
-    } finally {
-      inProgress.decrementAndGet();
+  }
+
+  /** EROFS if the mount is frozen. */
+  void check() {
+    Owner now = owner;
+    if (now != null && Inspections.BRIEF.isRunning(now.pid, now.start)) {
+      throw new FsException(Errno.EROFS, "process " + now.pid + " is staging the files out");
     }
+  }
+
+  void leave() {
+    inProgress.decrementAndGet();
   }
 
   /**

@@ -105,8 +105,15 @@ final class ClosingFiles {
 
   /** For a request of another host: waits for the releases that may follow earlier closes. */
   void awaitReleases(InodeId inode) {
+    awaitReleases(inode, handle -> true);
+  }
+
+  /** The same for some of the file's handles. */
+  void awaitReleases(InodeId inode, Predicate<Long> handles) {
     long latest = System.nanoTime() + grace.toNanos();
-    byInode.getOrDefault(inode, Map.of()).values().forEach(other -> awaitRelease(other, latest));
+    byInode.getOrDefault(inode, Map.of()).entrySet().stream()
+        .filter(other -> handles.test(other.getKey()))
+        .forEach(other -> awaitRelease(other.getValue(), latest));
   }
 
   /**

@@ -2,6 +2,7 @@ package io.regionfs.fuse;
 
 import io.regionfs.fuse.cache.KernelInodes;
 import io.regionfs.fuse.protocol.Request;
+import io.regionfs.posix.Inspections;
 import io.regionfs.posix.LibC;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
@@ -23,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * <p>The kernel bypasses its cache if a file is open with O_DIRECT, but a FUSE reply cannot set
  * this flag. So while a thread waits for the first pages, this class borrows the descriptor of the
  * thread's process (pidfd_getfd(2)) and sets O_DIRECT there. This needs the permission to trace the
- * process.
+ * process. Without it, the pages follow changes as those of mappings do ({@code fs.ChangePoller}).
  *
  * <p>The pages that were read are dropped after {@link #LIFE}, because another program may have the
  * file open, too, or the permission may be missing. If a thread has not taken the pages by then,
@@ -42,6 +43,7 @@ final class DirectSplices implements AutoCloseable {
 
   private static final long PIDFD_OPEN = 434;
   private static final long PIDFD_GETFD = 438;
+  private static final long HIDDEN_NANOS = Duration.ofSeconds(1).toNanos();
   private static final int THREADS = 4;
 
   private final ScheduledThreadPoolExecutor executor;
@@ -62,6 +64,9 @@ final class DirectSplices implements AutoCloseable {
      * finds the pages of the mapping anyway.
      */
     private volatile boolean mapped;
+
+    /** Until then no read is examined, because the last one came from an untraced program. */
+    private volatile long hiddenUntil = System.nanoTime();
 
     private volatile boolean spliced;
 
@@ -112,13 +117,16 @@ final class DirectSplices implements AutoCloseable {
    * @return whether the pages are for a splice. Then {@link #dropLater} must follow.
    */
   boolean begin(Request in, Pages pages) {
-    if (pages.mapped) {
+    if (pages.mapped || System.nanoTime() - pages.hiddenUntil < 0) {
       return false;
     }
     int thread = in.thread();
     SystemCall call = callOf(thread, pages.spliced ? 1 : LOOKS);
     if (call.equals(SystemCall.UNKNOWN)) {
       return pages.spliced; // the kernel reads ahead while the thread does something else
+    }
+    if (call.equals(SystemCall.HIDDEN)) {
+      pages.hiddenUntil = System.nanoTime() + HIDDEN_NANOS;
     }
     pages.mapped = call.equals(SystemCall.FAULT);
     pages.maybeMapped = pages.mapped || call.equals(SystemCall.HIDDEN);
@@ -142,9 +150,9 @@ final class DirectSplices implements AutoCloseable {
   }
 
   private void readDirectly(int thread, int descriptor, long inode) {
-    int file = borrow(thread, descriptor);
+    int file = Inspections.BRIEF.of(thread, () -> borrow(thread, descriptor), -1, this::closeLater);
     if (file < 0) {
-      LOG.debug("A file of thread {} cannot be borrowed: errno {}", thread, LibC.errno());
+      LOG.debug("A file of thread {} cannot be borrowed", thread);
       return;
     }
     // Another thread of the process may have closed the descriptor and opened another file.
@@ -153,6 +161,10 @@ final class DirectSplices implements AutoCloseable {
       int flags = LibC.INSTANCE.fcntl(file, LibC.F_GETFL, 0);
       LibC.INSTANCE.fcntl(file, LibC.F_SETFL, flags | LibC.O_DIRECT);
     }
+    closeLater(file);
+  }
+
+  private void closeLater(int file) {
     executor.execute(() -> LibC.INSTANCE.close(file)); // close(2) waits for our answer to FLUSH
   }
 

@@ -13,6 +13,7 @@ import io.regionfs.fuse.protocol.RequestLayout.Open;
 import io.regionfs.fuse.transport.Interrupts;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.model.RequestProgress;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.HandleRecords;
@@ -65,22 +66,28 @@ final class Dispatcher implements AutoCloseable {
       MountRecords records) {
     this.records = records;
     this.fileSystem = fileSystem;
-    this.rootSquash = squashRoot ? new RootSquash(fileSystem, caches::isRefreshing) : null;
+    this.rootSquash =
+        squashRoot
+            ? new RootSquash(
+                fileSystem,
+                thread -> caches.isRefreshing(thread) || caches.ownCalls().includes(thread))
+            : null;
     this.retries = new EstaleRetries(fileSystem, new RepeatedCalls(SystemCall::onceAsleep));
-    this.walks = new PathWalks(caches, retries, SystemCall::of);
+    this.walks = new PathWalks(caches);
     KernelDirectories dentries = new KernelDirectories(records.dentries());
+    caches.ownCalls().findDirectoriesBy(new DirectoryPaths(fileSystem, dentries)::fromRoot);
     RenameRaces races = new RenameRaces(fileSystem, caches, retries, dentries);
     this.lookups = new Lookups(dentries, races, retries, records.isInherited());
     EntryReplies entries = new EntryReplies(fileSystem, caches, dentries);
     ListingThreads listers = new ListingThreads(caches::now);
     this.names = new NameHandlers(fileSystem, caches, entries, retries, listers, lookups, dentries);
 
-    FailedWrites failedWrites = new FailedWrites();
+    FailedWrites failedWrites = new FailedWrites(caches.ownCalls());
     this.inodes = new InodeHandlers(fileSystem, caches, retries, failedWrites, dentries);
     this.files = new FileHandlers(fileSystem, caches, entries, passThrough, failedWrites, records);
     this.newFiles = new CreateHandlers(fileSystem, caches, files);
     this.directories = new DirectoryHandlers(fileSystem, caches, listers, records.handles());
-    this.xattrs = new XattrHandlers(fileSystem, caches);
+    this.xattrs = new XattrHandlers(fileSystem, caches, failedWrites);
     this.locks = new LockHandlers(files, interrupts, fileSystem);
     this.interrupts = interrupts;
     this.resent =
@@ -132,7 +139,7 @@ final class Dispatcher implements AutoCloseable {
       if (in.isResent()) {
         serveAgain(opcode, in, out, progress);
       } else {
-        retrying(opcode, in, out);
+        carryOut(opcode, in, out);
       }
       if (!out.settled() && wantsReply(opcode)) {
         LOG.error("Request {} (opcode {}) was left without a reply: EIO", in.unique(), opcode);
@@ -161,40 +168,51 @@ final class Dispatcher implements AutoCloseable {
     List<Runnable> closes = resent.withdrawUnsent(in);
     try {
       if (!resent.answers(in, out, progress)) {
-        retrying(opcode, in, out);
+        carryOut(opcode, in, out);
       }
     } finally {
       closes.forEach(Runnable::run);
     }
   }
 
-  private void retrying(int opcode, Request in, Reply out) {
+  /** The steps of every request, in their order. */
+  private void carryOut(int opcode, Request in, Reply out) {
+    boolean forCaller = changesNamesOrAttributes(opcode);
+    boolean fenced = forCaller || opensToChange(opcode, in);
     long mark = retries.mark();
+    if (fenced) {
+      changes.enter();
+    }
     try {
       lookups.onRequest(opcode, in);
       if (rootSquash != null) {
         rootSquash.apply(opcode, in);
       }
-      if (changesNamesOrAttributes(opcode)) {
-        changes.pass(() -> fileSystem.onBehalfOf(in.caller(), () -> walking(opcode, in, out)));
-      } else if (opcode == Opcode.OPEN
-          && (in.int32(Open.FLAGS) & (LibC.O_ACCMODE | LibC.O_TRUNC)) != 0) {
-        changes.pass(() -> walking(opcode, in, out));
-      } else {
-        walking(opcode, in, out);
+      if (fenced) {
+        changes.check();
+      }
+      List<InodeId> locked = walks.enter(opcode, in);
+      try {
+        if (forCaller) {
+          fileSystem.onBehalfOf(in.caller(), () -> dispatch(opcode, in, out));
+        } else {
+          dispatch(opcode, in, out);
+        }
+      } finally {
+        walks.leave(locked);
       }
       retries.afterReply(in.thread(), opcode, mark);
     } catch (FsException e) {
       throw retries.explained(in, opcode, e);
+    } finally {
+      if (fenced) {
+        changes.leave();
+      }
     }
   }
 
-  private void walking(int opcode, Request in, Reply out) {
-    if (PathWalks.concerns(opcode)) {
-      walks.serve(opcode, in, () -> dispatch(opcode, in, out));
-    } else {
-      dispatch(opcode, in, out);
-    }
+  private static boolean opensToChange(int opcode, Request in) {
+    return opcode == Opcode.OPEN && (in.int32(Open.FLAGS) & (LibC.O_ACCMODE | LibC.O_TRUNC)) != 0;
   }
 
   /** Whether a request that was ended half-way may have had an effect. */

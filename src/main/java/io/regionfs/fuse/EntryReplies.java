@@ -43,7 +43,7 @@ final class EntryReplies {
     InodeId nodeId =
         made.type() == FileType.DIRECTORY ? directories.onFound(place, made.inode()) : made.inode();
     if (made.inode().equals(nodeId)) {
-      send(out, directory, name, mark, made, () -> out.send(Entry.END));
+      send(out, directory, name, mark, made, 0);
     } else { // another host has moved it already, and another thread has found it there
       sendUncached(
           out, nodeId != null ? nodeId : directories.substitute(place, made.inode(), true), made);
@@ -52,7 +52,7 @@ final class EntryReplies {
 
   /** Sends an inode whose name the kernel may not cache. */
   void send(Reply out, Attributes inode) {
-    send(out, inode.inode(), null, KernelCaches.NOT_LEASED, inode, () -> out.send(Entry.END));
+    send(out, inode.inode(), null, KernelCaches.NOT_LEASED, inode, 0);
   }
 
   /** Sends an inode under this node id. The kernel may cache neither name nor attributes. */
@@ -64,28 +64,24 @@ final class EntryReplies {
   }
 
   /**
-   * Writes an entry to the reply, and has the reply sent.
+   * Sends an entry.
    *
    * @param name null if the inode has none
    * @param mark {@link KernelCaches#mark} of the directory, from before the filesystem was asked
+   * @param thread which has asked; 0 if it is not known
    */
   void send(
-      Reply out,
-      InodeId directory,
-      @Nullable Name name,
-      long mark,
-      Attributes found,
-      Sender sender) {
+      Reply out, InodeId directory, @Nullable Name name, long mark, Attributes found, int thread) {
     long inodeMark = caches.mark(found.inode());
     Attributes current = current(found, inodeMark);
-    caches.pageCache().beforeAttributes(current, 0);
+    caches.pageCache().sizes().beforeAttributes(current, 0);
     long now = caches.now();
     // From here to the reply, nothing waits for another host.
     boolean known = caches.lookedUp(found.inode(), current);
     long nanos = current.atHome() ? 0 : caches.keepAttributes(found.inode(), inodeMark);
-    NameGrant grant = keepName(directory, name, found.inode(), known, mark);
+    NameGrant grant = keepName(directory, name, found, known, mark, thread);
     AttributeWriter.entry(out, current, grant.nanos(), nanos);
-    finish(grant, found.inode(), now, sender);
+    finish(grant, found.inode(), now, () -> out.send(Entry.END));
   }
 
   /** As {@link #send}, for a file that was made and opened by the same request. */
@@ -100,7 +96,7 @@ final class EntryReplies {
     long now = caches.now();
     boolean known = caches.lookedUp(made.inode(), made);
     long nanos = caches.keepNewAttributes(made.inode());
-    NameGrant grant = keepName(directory, name, made.inode(), known, mark);
+    NameGrant grant = keepName(directory, name, made, known, mark, 0);
     boolean unchanged =
         grant.nanos() > 0
             || (name != null
@@ -112,8 +108,15 @@ final class EntryReplies {
   }
 
   private NameGrant keepName(
-      InodeId directory, @Nullable Name name, InodeId inode, boolean known, long mark) {
-    return name == null ? NameGrant.NONE : caches.keepName(directory, name, inode, known, mark);
+      InodeId directory,
+      @Nullable Name name,
+      Attributes inode,
+      boolean known,
+      long mark,
+      int thread) {
+    return name == null
+        ? NameGrant.NONE
+        : caches.keepName(directory, name, inode, known, mark, thread);
   }
 
   private void finish(NameGrant grant, InodeId inode, long now, Sender sender) {

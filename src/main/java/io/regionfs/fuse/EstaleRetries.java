@@ -79,12 +79,21 @@ final class EstaleRetries {
   /** The error that the kernel gets for a request that was refused. */
   FsException explained(Request in, int opcode, FsException refusal) {
     FsException told = told(in, opcode, refusal);
-    if (told.errno() == Errno.ESTALE) {
+    if (told.errno() == Errno.ESTALE && followsPath(opcode)) {
       calls.begin(in.thread());
     } else {
       calls.answered(in.thread(), opcode);
     }
     return told;
+  }
+
+  /** Only calls with a path are repeated. */
+  private static boolean followsPath(int opcode) {
+    return switch (opcode) {
+      case Opcode.LOOKUP, Opcode.GETATTR, Opcode.STATX, Opcode.SETATTR, Opcode.READLINK -> true;
+      case Opcode.GETXATTR, Opcode.LISTXATTR, Opcode.STATFS -> true;
+      default -> RepeatedCalls.endsCall(opcode);
+    };
   }
 
   private FsException told(Request in, int opcode, FsException refusal) {
@@ -137,9 +146,9 @@ final class EstaleRetries {
     }
   }
 
-  /** Whether the kernel would repeat the thread's call after ESTALE. */
+  /** Whether the kernel would certainly repeat the thread's call after ESTALE. */
   boolean mayRestart(int thread) {
-    return !calls.isRepeating(thread);
+    return thread != 0 && !calls.isRepeating(thread);
   }
 
   /** The thread gets ESTALE before its call has reached the request that it is made for. */

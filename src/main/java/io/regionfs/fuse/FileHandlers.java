@@ -5,6 +5,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PageCache;
+import io.regionfs.fuse.cache.PageRead;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.protocol.Reply;
@@ -17,6 +18,7 @@ import io.regionfs.fuse.protocol.RequestLayout.Fallocate;
 import io.regionfs.fuse.protocol.RequestLayout.Fsync;
 import io.regionfs.fuse.protocol.RequestLayout.GetAttr;
 import io.regionfs.fuse.protocol.RequestLayout.Handle;
+import io.regionfs.fuse.protocol.RequestLayout.Lock;
 import io.regionfs.fuse.protocol.RequestLayout.Lseek;
 import io.regionfs.fuse.protocol.RequestLayout.Open;
 import io.regionfs.fuse.protocol.RequestLayout.Read;
@@ -70,7 +72,7 @@ final class FileHandlers implements AutoCloseable {
   /**
    * @param backing the file that the kernel may use itself; null if there is none
    * @param pages why the kernel reads pages of the file
-   * @param cache null if the file is passed through, or the page cache is off
+   * @param cache null if the file is passed through
    * @param inheritedId under which the kernel got the backing file from an earlier process, or none
    */
   private record Opened(
@@ -81,9 +83,15 @@ final class FileHandlers implements AutoCloseable {
       @Nullable BackingFile backing,
       DirectSplices.Pages pages,
       PageCache.@Nullable Descriptor cache) {
-    void written(long end) {
+    void beforeChange() {
       if (cache != null) {
-        cache.written(end);
+        cache.beforeChange();
+      }
+    }
+
+    void onChanged() {
+      if (cache != null) {
+        cache.onChanged();
       }
     }
 
@@ -153,6 +161,7 @@ final class FileHandlers implements AutoCloseable {
     followSize(opened, id);
     long handle = files.add(opened);
     boolean cached = opened.cache != null && opened.cache.isCached();
+    failedWrites.opened(handle, opened.flags, id != PassThrough.NONE, cached);
     records
         .handles()
         .opened(
@@ -191,6 +200,9 @@ final class FileHandlers implements AutoCloseable {
       BackingFile backing = file.backing();
       int inheritedId = passThrough.join(inode);
       boolean passed = backing != null || inheritedId != PassThrough.NONE;
+      if (passed) {
+        caches.pageCache().onPassed(inode);
+      }
       return new Opened(
           inode,
           flags,
@@ -212,6 +224,8 @@ final class FileHandlers implements AutoCloseable {
     reopened.forEach(
         (known, file) -> {
           file.recordLocks(records.locks(), known.handle());
+          failedWrites.opened(
+              known.handle(), known.flags(), known.backingId() != PassThrough.NONE, known.cached());
           PageCache.Descriptor cache =
               known.backingId() == PassThrough.NONE ? caches.pageCache().resume(known, file) : null;
           handles.put(
@@ -236,6 +250,7 @@ final class FileHandlers implements AutoCloseable {
   /** Ends a handle, and returns what closes its file. */
   Runnable withdraw(long handle) {
     Opened opened = files.remove(handle);
+    failedWrites.released(handle);
     records.handles().closedFile(handle);
     return () -> close(opened);
   }
@@ -269,6 +284,15 @@ final class FileHandlers implements AutoCloseable {
     return opened.file;
   }
 
+  /** What has to run between the grant of this request's lock and the answer. */
+  Runnable afterGrant(Request in) {
+    PageCache.Descriptor cache = files.get(in.int64(Handle.HANDLE)).cache;
+    int thread = in.thread();
+    return cache == null || in.int32(Lock.TYPE) == Lock.F_UNLCK
+        ? () -> {}
+        : () -> cache.onLocked(thread);
+  }
+
   /** The open file that the request names. */
   OpenFile file(Request in) {
     return files.get(in.int64(Handle.HANDLE)).file;
@@ -285,18 +309,18 @@ final class FileHandlers implements AutoCloseable {
     if ((in.int32(Read.READ_FLAGS) & Read.HAS_LOCK_OWNER) != 0) {
       opened.beforeDirect(offset, length);
       if (opened.pages.areCopied()) {
-        caches.pageCache().followSize(opened.inode, file, in.thread());
+        caches.pageCache().sizes().followSize(opened.inode, file, in.thread());
       }
       file.read(offset, length, out.staging(), out);
     } else if (opened.cache != null && opened.cache.isCurrent()) {
       opened.cache.onMiss(length);
-      file.readPages(offset, length, out.staging(), out);
+      opened.cache.readPages(new PageRead(offset, length, in.thread(), in.number()), out);
     } else {
       boolean spliced = splices.begin(in, opened.pages);
       if (opened.cache == null) {
         file.readPages(offset, length, out.staging(), out);
       } else {
-        opened.cache.readPages(offset, length, out, in.thread());
+        opened.cache.readPages(new PageRead(offset, length, in.thread(), in.number()), out);
         if (opened.pages.areUnmapped()) {
           opened.cache.dropLater();
         }
@@ -332,7 +356,7 @@ final class FileHandlers implements AutoCloseable {
     try {
       opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
     } catch (FsException e) {
-      opened.written(offset + length); // reads must not find the refused bytes in the pages
+      opened.onChanged(); // reads must not find the refused bytes in the pages
       throw e;
     }
   }
@@ -345,30 +369,41 @@ final class FileHandlers implements AutoCloseable {
 
   private void write(Request in, Opened opened, long offset, int length) {
     OpenFile file = opened.file;
+    failedWrites.usedWith(in.int64(Handle.HANDLE), in.int32(Write.OPEN_FLAGS));
     boolean written = false;
     boolean append = (in.int32(Write.OPEN_FLAGS) & LibC.O_APPEND) != 0;
     long reach = append ? Long.MAX_VALUE - offset : length; // other hosts may have appended
+    boolean throughPages = wentThroughPages(opened, in.int32(Write.WRITE_FLAGS));
+    opened.beforeChange();
     opened.beforeDirect(offset, reach);
     try {
       boolean killsSetId = (in.int32(Write.WRITE_FLAGS) & Write.KILL_SET_ID) != 0;
       file.kill(killsSetId ? Kill.ALL : Kill.CAPABILITY, in.caller());
       file.write(offset, in.buffer(), in.inBuffer(Write.DATA), length, append);
       written = true;
-      if (wentThroughPages(opened, in.int32(Write.WRITE_FLAGS))) {
+      if (throughPages && opened.cache != null) {
+        opened.cache.onWrittenAtHome(offset, offset + length, in.thread(), in.number());
         boolean kept = length <= MOST_KEPT_WRITE_BYTES;
         file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length, kept);
       }
     } finally {
-      opened.written(offset + length);
-      opened.afterDirectWrite(offset, reach);
+      opened.onChanged();
+      if (!throughPages) {
+        opened.afterDirectWrite(offset, reach);
+      }
       if (!written) {
         failedWrites.failed(in);
       }
-      if (!written && wentThroughPages(opened, in.int32(Write.WRITE_FLAGS))) {
+      if (!written && throughPages) {
         // Mappings have the refused bytes. They must not count as stores, and have to go.
         file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length, false);
         caches.pageCache().dropSoon(() -> file.dropPages(offset, length));
       }
+    }
+    if (opened.cache != null && throughPages) {
+      opened.cache.beforeWritten(offset, offset + length, in.thread(), in.number());
+    } else if (opened.cache != null) {
+      opened.cache.beforeChanged(offset + length, in.thread());
     }
   }
 
@@ -386,9 +421,7 @@ final class FileHandlers implements AutoCloseable {
   }
 
   void release(Request in, Reply out) {
-    long handle = in.int64(Handle.HANDLE);
-    failedWrites.released(handle);
-    release(handle);
+    release(in.int64(Handle.HANDLE));
     out.send();
   }
 
@@ -398,11 +431,16 @@ final class FileHandlers implements AutoCloseable {
     long offset = in.offset(Fallocate.OFFSET);
     long length = in.offset(Fallocate.LENGTH);
     checkEnd(offset, length);
+    opened.beforeChange();
     killForCaller(in, opened.file);
     try {
       opened.file.allocate(mode, offset, length);
     } finally {
-      opened.written(offset + length);
+      opened.onChanged();
+    }
+    if (opened.cache != null
+        && (mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE)) {
+      opened.cache.beforeAllocated(offset + length, in.thread());
     }
     out.send();
   }
@@ -423,7 +461,7 @@ final class FileHandlers implements AutoCloseable {
     Opened source = files.get(in.int64(CopyFileRange.HANDLE));
     Opened target = files.get(in.int64(CopyFileRange.TARGET_HANDLE));
     // The kernel has cut the length off at the size that it knows. The next call would end there.
-    caches.pageCache().followSize(in.node(), source.file, in.thread());
+    caches.pageCache().sizes().followSize(in.node(), source.file, in.thread());
     if (source.backing != null && target.backing != null) {
       throw new FsException(Errno.EOPNOTSUPP, "the kernel, which uses both, copies faster");
     }
@@ -434,11 +472,15 @@ final class FileHandlers implements AutoCloseable {
       throw new FsException(Errno.EINVAL, "copy_file_range has no flags");
     }
     killForCaller(in, target.file);
-    long copied = 0;
+    target.beforeChange();
+    long copied;
     try {
       copied = target.file.copyFrom(source.file, from, to, length, out.staging());
     } finally {
-      target.written(to + copied);
+      target.onChanged();
+    }
+    if (target.cache != null && copied > 0) {
+      target.cache.beforeChanged(to + copied, in.thread());
     }
     out.int64(ReplyLayout.Write.SIZE, copied);
     out.send(ReplyLayout.Write.END);

@@ -15,6 +15,8 @@ import io.regionfs.fuse.transport.RingsRefusedException;
 import io.regionfs.fuse.transport.SpinningChannel;
 import io.regionfs.fuse.transport.StoppableChannel;
 import io.regionfs.fuse.transport.Transport;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountTable;
 import io.regionfs.restart.LockRecords;
@@ -61,13 +63,9 @@ public final class FuseMount implements AutoCloseable {
   private final MountHandover handover;
   private boolean closed;
 
-  /**
-   * A connection whose INIT has been answered.
-   *
-   * @param flags of that answer
-   */
+  /** A connection whose INIT has been answered. */
   private record Connection(
-      int fd, String device, long flags, TransportChoice transport, Runnable close) {}
+      int fd, String device, HostFeatures features, TransportChoice transport, Runnable close) {}
 
   @SuppressWarnings("MustBeClosedChecker") // each thread closes its buffers
   private FuseMount(
@@ -91,7 +89,8 @@ public final class FuseMount implements AutoCloseable {
           default -> new DeviceChannel(fd);
         };
     this.service = new RequestService(channel, fileSystem, clock, options.squashRoot(), records);
-    service.pageCache().configure(options.pageCache(), InitReply.mapsDirectFiles(connection.flags));
+    service.caches().use(connection.features);
+    service.pageCache().configure(options.pageCache(), features().has(HostFeature.DIRECT_MMAP));
     this.handover = new MountHandover(fd, service, records, transport.transport());
     IntFunction<TransferBuffer> buffers = bytes -> handover.prepared(fileSystem.newBuffer(bytes));
     this.requestLoop =
@@ -169,7 +168,7 @@ public final class FuseMount implements AutoCloseable {
               new Connection(
                   session.descriptor(),
                   deviceAt(mountPoint),
-                  session.agreement().agreed(),
+                  session.agreement().features(),
                   transport,
                   session::close),
               fileSystem,
@@ -182,7 +181,7 @@ public final class FuseMount implements AutoCloseable {
     }
     try {
       InitReply agreed = session.agreement();
-      if (afterCrash && agreed.resends()) {
+      if (afterCrash && agreed.features().has(HostFeature.RESEND)) {
         mount.handover.expectCrashes();
       }
       mount.requestLoop.start();
@@ -190,8 +189,8 @@ public final class FuseMount implements AutoCloseable {
           new MountRecords.Connection(
               mount.device,
               agreed.agreed(),
-              agreed.resends(),
-              mount.service.caches().dropsNames(),
+              agreed.features().has(HostFeature.RESEND),
+              agreed.features().has(HostFeature.AWAITS_WRITEBACK),
               transport.transport() == Transport.SPIN));
       mount.awaitFirstAnswer();
       mount.service.mountedAt(mountPoint);
@@ -246,12 +245,16 @@ public final class FuseMount implements AutoCloseable {
         new FuseMount(
             mountPoint,
             new Connection(
-                fd, agreed.device(), agreed.flags(), transport, () -> LibC.INSTANCE.close(fd)),
+                fd,
+                agreed.device(),
+                InitReply.featuresOf(agreed),
+                transport,
+                () -> LibC.INSTANCE.close(fd)),
             fileSystem,
             options.withPageCache((agreed.flags() & InitReply.AUTO_INVAL_DATA) != 0),
             records);
     KernelCaches caches = mount.service.caches();
-    caches.inherit(agreed.dropsNames());
+    caches.inherit();
     if (takeover.expectsCrashes()) {
       mount.handover.expectCrashes();
     }
@@ -270,6 +273,10 @@ public final class FuseMount implements AutoCloseable {
       LOG.info("The mount on {} has ended meanwhile (errno {})", mountPoint, refusal);
     }
     return mount;
+  }
+
+  public HostFeatures features() {
+    return service.caches().features();
   }
 
   public MountHandover handover() {

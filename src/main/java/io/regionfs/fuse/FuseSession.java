@@ -9,6 +9,7 @@ import io.regionfs.fuse.protocol.ReplyLayout;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout;
 import io.regionfs.fuse.transport.DeviceChannel;
+import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
@@ -73,25 +74,37 @@ final class FuseSession implements AutoCloseable {
     FuseOperations operations = new FuseOperations(Runtime.getSystemRuntime());
     Pointer operationsMemory = Struct.getMemory(operations);
     String[] arguments = arguments(mountPoint, options);
+    StaleMounts.makeWay(mountPoint);
     long results = Memory.allocate(16);
     try {
+      StringBuilder said = new StringBuilder();
       long fuse =
-          library.fuse_setup(
-              arguments.length,
-              arguments,
-              operationsMemory,
-              Struct.size(operations),
-              results,
-              results + 8,
-              0);
+          Descriptors.copyingStderr(
+              () ->
+                  library.fuse_setup(
+                      arguments.length,
+                      arguments,
+                      operationsMemory,
+                      Struct.size(operations),
+                      results,
+                      results + 8,
+                      0),
+              said);
       if (fuse == 0) {
-        throw new IOException(
-            "cannot mount on " + mountPoint + ": libfuse refused (its reason is on stderr)");
+        throw new IOException("cannot mount on " + mountPoint + ": " + reason(said.toString()));
       }
       return new FuseSession(library, fuse);
     } finally {
       Memory.free(results);
     }
+  }
+
+  /** libfuse and its helpers begin a line with their name. Other lines are of this node's log. */
+  private static String reason(String stderr) {
+    List<String> lines =
+        stderr.lines().filter(line -> line.matches("\\S*(fuse|mount)\\S*: .*")).toList();
+    return (lines.isEmpty() ? "libfuse refused" : String.join("; ", lines))
+        + " ('regionfs doctor' checks what a mount needs)";
   }
 
   private static String[] arguments(Path mountPoint, FuseOptions options) {

@@ -11,7 +11,9 @@ import io.regionfs.fuse.protocol.ReplyLayout.Init;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout;
 import io.regionfs.fuse.transport.RingRequestSources;
-import io.regionfs.posix.Capabilities;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
+import io.regionfs.restart.MountRecords;
 
 /** The answer to INIT: the features and limits that this node and the kernel agree on. */
 final class InitReply {
@@ -20,14 +22,11 @@ final class InitReply {
   /** The newest protocol that this package was written against. */
   private static final int NEWEST_MINOR = 40;
 
-  /**
-   * The protocol of Linux 6.16. Requests may come over io_uring only if the kernel itself waits for
-   * WRITE requests that it sent earlier, see {@link PageInvalidator}.
-   */
-  private static final int RINGS_IN_ORDER = 44;
+  /** The protocol of Linux 6.16. No flag announces {@link HostFeature#AWAITS_WRITEBACK}. */
+  private static final int MINOR_THAT_AWAITS_WRITEBACK = 44;
 
-  /** The protocol of Linux 6.16. Earlier kernels may cache no names. */
-  private static final int CACHES_NAMES = 44;
+  /** The limit without {@link HostFeature#LARGE_REQUESTS}. */
+  private static final int FIXED_PAGES_LIMIT = 256;
 
   private static final long ASYNC_READ = 1L;
   private static final long ATOMIC_O_TRUNC = 1L << 3;
@@ -66,6 +65,9 @@ final class InitReply {
 
   private static final long INIT_EXT = 1L << 30;
 
+  /** The kernel ignores it in the answer, where a process that takes the mount over finds it. */
+  private static final long HAS_EXPIRE_ONLY = 1L << 35;
+
   /**
    * Shared mappings of direct_io files, from Linux 6.6. Before, mmap(MAP_SHARED) of them is ENODEV,
    * so all files that may be mapped go through the {@link PageCache}.
@@ -88,7 +90,6 @@ final class InitReply {
           | EXPORT_SUPPORT
           | BIG_WRITES
           | DONT_MASK
-          | READDIRPLUS
           | ASYNC_DIO
           | PARALLEL_DIROPS
           | POSIX_ACL
@@ -96,8 +97,7 @@ final class InitReply {
           | MAX_PAGES
           | CACHE_SYMLINKS
           | SETXATTR_EXT
-          | INIT_EXT
-          | DIRECT_IO_ALLOW_MMAP;
+          | INIT_EXT;
 
   /** The kernel may use files of this host itself, from Linux 6.9: {@link PassThrough}. */
   private static final long PASSTHROUGH = 1L << 37;
@@ -106,8 +106,9 @@ final class InitReply {
   private static final int STACK_DEPTH = 1;
 
   /**
-   * Requests come over io_uring. The kernel offers this from Linux 6.14 on, and it is used from
-   * 6.16 on: {@link RingRequestSources}.
+   * Requests come over io_uring. The kernel offers this from Linux 6.14 on: {@link
+   * RingRequestSources}. It is safe only with {@link HostFeature#AWAITS_WRITEBACK}, see {@link
+   * PageInvalidator}.
    */
   private static final long OVER_IO_URING = 1L << 41;
 
@@ -121,21 +122,19 @@ final class InitReply {
 
   private final int pages;
   private long agreed;
-  private boolean resends;
+  private HostFeatures features = HostFeatures.ofThisProcess();
 
   /**
    * @param overRings whether requests must come over io_uring
    */
   InitReply(FileSystem fileSystem, FuseOptions options, boolean overRings) {
-    boolean mayPass =
-        options.passThrough() && Capabilities.ofThisProcess().has(Capabilities.SYS_ADMIN);
     this.needed = overRings ? OVER_IO_URING : 0;
     this.pages = overRings ? FuseLimits.MAX_RING_PAGES : FuseLimits.MAX_TRANSFER_PAGES;
     this.wanted =
         WANTED
             | (fileSystem.hasLocks() ? LOCKS : 0)
             | (fileSystem.killsPrivileges() ? HANDLE_KILLPRIV_V2 : 0)
-            | (mayPass ? PASSTHROUGH : 0)
+            | (options.passThrough() ? PASSTHROUGH : 0)
             | (options.pageCache() ? AUTO_INVAL_DATA : 0)
             | needed;
   }
@@ -151,13 +150,18 @@ final class InitReply {
     if ((offered & INIT_EXT) != 0) {
       offered |= (long) in.int32(RequestLayout.Init.FLAGS2) << 32;
     }
-    if ((offered & needed) != needed || (needed != 0 && minor < RINGS_IN_ORDER)) {
+    features =
+        features
+            .withOffer(HostFeature.EXPIRE_ONLY, (offered & HAS_EXPIRE_ONLY) != 0)
+            .withOffer(HostFeature.DIRECT_MMAP, (offered & DIRECT_IO_ALLOW_MMAP) != 0)
+            .withOffer(HostFeature.PASSTHROUGH, (offered & PASSTHROUGH) != 0)
+            .withOffer(HostFeature.RESEND, (offered & HAS_RESEND) != 0)
+            .withOffer(HostFeature.AWAITS_WRITEBACK, minor >= MINOR_THAT_AWAITS_WRITEBACK);
+    long flags = offered & usableFlags();
+    if ((flags & needed) != needed) {
       return false;
     }
-    long forMappings = mapsDirectFiles(offered) ? 0 : AUTO_INVAL_DATA;
-    long flags = offered & (wanted | forMappings) & (minor < CACHES_NAMES ? ~READDIRPLUS : ~0L);
     agreed = flags;
-    resends = (offered & HAS_RESEND) != 0;
     out.clear(Init.END);
     out.int32(Init.MAJOR, MAJOR);
     out.int32(Init.MINOR, Math.min(NEWEST_MINOR, minor));
@@ -167,15 +171,32 @@ final class InitReply {
     out.int16(Init.CONGESTION_THRESHOLD, FuseLimits.CONGESTION_THRESHOLD);
     out.int32(Init.MAX_WRITE, FuseLimits.MAX_TRANSFER_BYTES);
     out.int32(Init.TIME_GRANULARITY, 1); // nanoseconds
-    out.int16(Init.MAX_PAGES, pages); // the kernel lowers this to the limit in PagesLimit
+    // The kernel lowers this to the limit in PagesLimit.
+    boolean limited = features.withheld().contains(HostFeature.LARGE_REQUESTS);
+    out.int16(Init.MAX_PAGES, limited ? Math.min(pages, FIXED_PAGES_LIMIT) : pages);
     out.int32(Init.FLAGS2, (int) (flags >>> 32));
     out.int32(Init.MAX_STACK_DEPTH, (flags & PASSTHROUGH) == 0 ? 0 : STACK_DEPTH);
     return out.send(Init.END);
   }
 
-  /** Whether a kernel with these flags makes shared mappings of files that it reads directly. */
-  static boolean mapsDirectFiles(long flags) {
-    return (flags & DIRECT_IO_ALLOW_MMAP) != 0;
+  private long usableFlags() {
+    long unusable =
+        (features.has(HostFeature.PASSTHROUGH) ? 0 : PASSTHROUGH)
+            | (features.has(HostFeature.AWAITS_WRITEBACK) ? 0 : OVER_IO_URING);
+    return (wanted & ~unusable)
+        | (features.has(HostFeature.EXPIRE_ONLY) ? HAS_EXPIRE_ONLY | READDIRPLUS : 0)
+        | (features.has(HostFeature.DIRECT_MMAP) ? DIRECT_IO_ALLOW_MMAP : AUTO_INVAL_DATA);
+  }
+
+  /** The features of a mount whose INIT an earlier process has answered. */
+  static HostFeatures featuresOf(MountRecords.Connection agreed) {
+    // Releases before 0.6.0 did not record the flag.
+    boolean expires = (agreed.flags() & HAS_EXPIRE_ONLY) != 0 || agreed.awaitsWriteback();
+    return HostFeatures.ofThisProcess()
+        .withOffer(HostFeature.EXPIRE_ONLY, expires)
+        .withOffer(HostFeature.DIRECT_MMAP, (agreed.flags() & DIRECT_IO_ALLOW_MMAP) != 0)
+        .withOffer(HostFeature.RESEND, agreed.resends())
+        .withOffer(HostFeature.AWAITS_WRITEBACK, agreed.awaitsWriteback());
   }
 
   /** The flags that {@link #send} has sent. */
@@ -183,7 +204,8 @@ final class InitReply {
     return agreed;
   }
 
-  boolean resends() {
-    return resends;
+  /** The features of the mount, after {@link #send}. */
+  HostFeatures features() {
+    return features;
   }
 }

@@ -57,9 +57,11 @@ final class InodeHandlers {
    */
   void getattr(Request in, Reply out, PageCache.@Nullable Descriptor reader) {
     Attributes uncached =
-        reader == null ? caches.pageCache().imposedBy(in.thread()) : reader.beforeRead(in.thread());
+        reader == null
+            ? caches.pageCache().sizes().imposedBy(in.thread())
+            : reader.beforeRead(in.thread());
     if (uncached != null) {
-      caches.permissions().beforeAnswer(in.nodeId(), uncached, false);
+      caches.permissions().beforeAnswer(in.nodeId(), uncached);
       AttributeWriter.sendAttributes(out, uncached, 0);
       return;
     }
@@ -81,12 +83,16 @@ final class InodeHandlers {
       mark = caches.mark(in.nodeId());
       attributes = mark == KernelCaches.NOT_LEASED ? attributes : retries.attributes(in);
     }
-    caches.permissions().beforeAnswer(in.nodeId(), attributes, reader == null && !in.isFromRoot());
+    if (reader == null && !in.isFromRoot()) {
+      caches.permissions().beforeCheck(in.nodeId(), attributes, in.caller());
+    } else {
+      caches.permissions().beforeAnswer(in.nodeId(), attributes);
+    }
     if (reader != null) {
       var unused = reader.beforeRead(in.thread()); // the lease may have ended meanwhile
     }
     PageCache pages = caches.pageCache();
-    pages.beforeAttributes(attributes, in.thread());
+    pages.sizes().beforeAttributes(attributes, in.thread());
     long now = caches.now();
     long nanos =
         attributes.atHome() && !pages.isCurrent(inode) ? 0 : caches.keepAttributes(inode, mark);
@@ -106,14 +112,17 @@ final class InodeHandlers {
     Attributes attributes =
         author == Author.PROGRAM ? set(in, truncated) : fileSystem.attributes(in.node());
     if (author == Author.UNKNOWN && attributes.size() != in.offset(SetAttr.SIZE)) {
+      caches.pageCache().sizes().beforeRefusedSet(attributes, in.thread());
+      failedWrites.onRefused(in);
       throw new FsException(
           Errno.EIO,
-          "file %s is not truncated: after a failed write, the request may be the kernel's own"
+          "file %s is not truncated: the kernel may be undoing a failed write; repeat the call"
               .formatted(in.node()));
     }
-    if (has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE)) {
-      caches.pageCache().resized(in.node(), attributes.size());
-    }
+    caches
+        .pageCache()
+        .sizes()
+        .beforeSet(attributes, has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE), in.thread());
     caches.permissions().onSet(in.nodeId(), attributes);
     AttributeWriter.sendAttributes(out, attributes, 0);
   }

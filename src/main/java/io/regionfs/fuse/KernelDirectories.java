@@ -20,7 +20,7 @@ final class KernelDirectories {
   private static final int MOST = (int) Math.min(1 << 18, Runtime.getRuntime().maxMemory() >> 12);
 
   /** Outdated parents may form a cycle. */
-  private static final int MOST_ANCESTORS = 2_048;
+  static final int MOST_ANCESTORS = 2_048;
 
   private static final long NOWHERE = 0;
 
@@ -52,6 +52,13 @@ final class KernelDirectories {
     }
   }
 
+  /**
+   * Where a dentry is.
+   *
+   * @param name null if only an earlier process has seen it
+   */
+  record Link(InodeId parent, @Nullable Name name) {}
+
   /** What the kernel does if it is told a directory's own number at a new place. */
   enum Move {
     /** It would fail. No lookup was counted. */
@@ -66,6 +73,7 @@ final class KernelDirectories {
     final InodeId nodeId;
     InodeId parent = InodeId.ROOT;
     long place = NOWHERE;
+    @Nullable Name name;
     int state;
     long lookups;
     int slot = DentryRecords.NONE;
@@ -110,8 +118,14 @@ final class KernelDirectories {
     if (own != null && (own.state != PLACED || !own.parent.equals(place.parent))) {
       return null;
     }
-    put(count(directory), place.parent, key, PLACED);
+    put(count(directory), place, PLACED);
     return directory;
+  }
+
+  /** Null if the dentry may be anywhere. */
+  synchronized @Nullable Link linkOf(InodeId nodeId) {
+    Dentry dentry = byNodeId.get(nodeId);
+    return dentry == null || dentry.state != PLACED ? null : new Link(dentry.parent, dentry.name);
   }
 
   /** Whether the kernel has the directory at this place, under any node id. */
@@ -154,6 +168,7 @@ final class KernelDirectories {
   synchronized void onMoved(Place place, InodeId directory) {
     Dentry own = byNodeId.get(directory);
     if (own != null && own.state != DEAD) {
+      own.name = place.name;
       put(own, place.parent, own.place, own.place == place.key() ? PLACED : DOUBTFUL);
     }
   }
@@ -168,7 +183,7 @@ final class KernelDirectories {
     Dentry dentry =
         count(there != null && there.substitutes(directory) ? there.nodeId : unused(directory));
     boolean held = !temporary || (dentry == there && dentry.state == PLACED);
-    put(dentry, place.parent, place.key(), held ? PLACED : TEMPORARY);
+    put(dentry, place, held ? PLACED : TEMPORARY);
     return dentry.nodeId;
   }
 
@@ -196,12 +211,12 @@ final class KernelDirectories {
     Dentry target = byPlace.get(to.key());
     int sourceState = source == null ? DOUBTFUL : source.state;
     if (exchange && target != null) {
-      put(target, from.parent, from.key(), target.state);
+      put(target, from, target.state);
     } else {
       onRemoved(to);
     }
     if (source != null) {
-      put(source, to.parent, to.key(), sourceState);
+      put(source, to, sourceState);
     }
   }
 
@@ -246,6 +261,12 @@ final class KernelDirectories {
     if (there != null) {
       put(there, there.parent, NOWHERE, state);
     }
+  }
+
+  @GuardedBy("this")
+  private void put(Dentry dentry, Place place, int state) {
+    dentry.name = place.name;
+    put(dentry, place.parent, place.key(), state);
   }
 
   @GuardedBy("this")

@@ -63,7 +63,7 @@ final class ListedEntries {
 
   /** Writes the entries, and sends the reply of this length. */
   void send(Reply out, int end) {
-    listed.forEach(entry -> caches.pageCache().beforeAttributes(entry.file, 0));
+    listed.forEach(entry -> caches.pageCache().sizes().beforeAttributes(entry.file, 0));
     long now = caches.now();
     List<NameGrant> grants = new ArrayList<>(listed.size());
     boolean sent = false;
@@ -72,7 +72,7 @@ final class ListedEntries {
         InodeId inode = entry.file.inode();
         caches.lookedUp(inode, entry.file);
         // The kernel holds the directory's lock until it has read the listing.
-        NameGrant grant = caches.keepName(directory, entry.name, inode, false, mark);
+        NameGrant grant = caches.keepName(directory, entry.name, entry.file, false, mark, 0);
         grants.add(grant);
         long nanos = caches.keepAttributes(inode, entry.mark);
         AttributeWriter.listedEntry(out, entry.at, entry.file, grant.nanos(), nanos);

@@ -80,6 +80,7 @@ final class LockHandlers {
     if (!ask(in, () -> tryLock(file, wanted), granted -> !granted)) {
       throw new FsException(Errno.EAGAIN, "another's lock stands against it");
     }
+    files.afterGrant(in).run();
     out.send();
   }
 
@@ -122,9 +123,10 @@ final class LockHandlers {
     // An attempt that needs a call would cost a second one if it failed.
     boolean tries = wanted.kind() == Kind.UNLOCK || (!in.isResent() && file.grantsLocks());
     if (tries && tryLock(file, wanted)) {
+      files.afterGrant(in).run();
       out.send();
     } else {
-      startWait(file, wanted, out);
+      startWait(file, wanted, files.afterGrant(in), out);
     }
   }
 
@@ -140,9 +142,9 @@ final class LockHandlers {
     }
   }
 
-  private void startWait(OpenFile file, LockRequest wanted, Reply out) {
+  private void startWait(OpenFile file, LockRequest wanted, Runnable afterGrant, Reply out) {
     Reply reply = out.handOver();
-    LockWait wait = new LockWait(interrupts, file, wanted, reply);
+    LockWait wait = new LockWait(interrupts, file, wanted, afterGrant, reply);
     interrupts.add(wait);
     try {
       waiters.execute(wait);
@@ -156,8 +158,8 @@ final class LockHandlers {
   private LockRequest wanted(Request in) {
     LockRequest wanted = request(in);
     if (!wanted.flock() && wanted.kind() != Kind.UNLOCK && closing.hasAny(in.node())) {
-      // The request does not say whether it is for an OFD lock.
-      files.file(in).endFormerOwner(wanted, () -> SystemCall.onceAsleep(in.thread()).setsOfdLock());
+      // The request does not say whether it is for an OFD lock. If so, these have sent RELEASE.
+      closing.awaitReleases(in.node(), files.file(in).formerOwners(wanted)::contains);
     }
     return wanted;
   }

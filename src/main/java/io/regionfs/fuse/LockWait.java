@@ -22,6 +22,7 @@ final class LockWait implements InterruptibleWait, Runnable {
   private final Interrupts interrupts;
   private final OpenFile file;
   private final LockRequest request;
+  private final Runnable afterGrant;
   private final Reply reply;
 
   @GuardedBy("this")
@@ -35,7 +36,9 @@ final class LockWait implements InterruptibleWait, Runnable {
    * @param file the kernel keeps it open until the reply
    * @param reply this object closes it
    */
-  LockWait(Interrupts interrupts, OpenFile file, LockRequest request, Reply reply) {
+  LockWait(
+      Interrupts interrupts, OpenFile file, LockRequest request, Runnable afterGrant, Reply reply) {
+    this.afterGrant = afterGrant;
     this.interrupts = interrupts;
     this.file = file;
     this.request = request;
@@ -71,6 +74,7 @@ final class LockWait implements InterruptibleWait, Runnable {
   private @Nullable Errno refusal() {
     try {
       file.lock(request, true);
+      afterGrant.run();
       return null;
     } catch (FsException e) {
       LOG.debug("{}: {}", request, e.getMessage());

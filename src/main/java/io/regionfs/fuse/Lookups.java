@@ -104,11 +104,17 @@ final class Lookups {
         Trail trail = trails.remove(in.thread());
         confirmMove(in, trail);
         leave(in.thread(), trail);
+        switch (opcode) {
+          case Opcode.RENAME, Opcode.RENAME2, Opcode.UNLINK, Opcode.RMDIR ->
+              races.onLocked(in.nodeId());
+          default -> {}
+        }
         if (opcode == Opcode.RENAME || opcode == Opcode.RENAME2) {
           renamedAt = System.nanoTime();
         }
         if ((opcode == Opcode.OPEN || opcode == Opcode.SETATTR)
             && NodeIds.isFileSubstitute(in.nodeId())) {
+          races.beforeReopen(in.node());
           throw new FsException(Errno.ESTALE, "pages and size belong to the file's own node id");
         }
       }
@@ -174,6 +180,17 @@ final class Lookups {
     return choice;
   }
 
+  /** For a walk of this node itself, which renames nothing and keeps nothing open. */
+  Choice chooseForNode(Answer answer) {
+    if (!answer.isDirectory()) {
+      return forFile(answer);
+    }
+    InodeId placed = directories.onFound(answer.place, answer.found.inode());
+    return placed == null
+        ? substitute(answer, true)
+        : new Choice(placed, !NodeIds.isSubstitute(placed));
+  }
+
   private RenameRaces.Verdict judge(int thread, Answer answer, @Nullable Answer before) {
     Trail trail = trails.get(thread);
     if (trail != null
@@ -229,7 +246,7 @@ final class Lookups {
   /** The thread looks up a name. Returns what it has found under another one directly before. */
   private @Nullable Answer advance(int thread, Place next) {
     Trail trail = trails.get(thread);
-    if (trail == null) {
+    if (trail == null || thread == 0) {
       return null;
     }
     if (trail.place.equals(next)) {

@@ -2,8 +2,9 @@ package io.regionfs.fuse;
 
 import io.regionfs.posix.LibC;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
@@ -30,29 +31,24 @@ final class MountDetacher {
     if (errno != EPERM) {
       throw new IOException("cannot unmount " + mountPoint + " (errno " + errno + ")");
     }
-    if (!fusermount(mountPoint, "-u", "-z")) {
-      throw new IOException("fusermount -u -z " + mountPoint + " failed");
-    }
+    fusermount(mountPoint);
   }
 
-  private static boolean fusermount(Path mountPoint, String... options) throws IOException {
-    List<String> command = new ArrayList<>();
-    command.add("fusermount");
-    command.addAll(List.of(options));
-    command.add("-q");
-    command.add("--");
-    command.add(mountPoint.toString());
-    Process process =
-        new ProcessBuilder(command)
-            .redirectErrorStream(true)
-            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-            .start();
-    try {
-      if (process.waitFor(FUSERMOUNT_SECONDS, TimeUnit.SECONDS)) {
-        return process.exitValue() == 0;
+  private static void fusermount(Path mountPoint) throws IOException {
+    List<String> command = List.of("fusermount", "-u", "-z", "--", mountPoint.toString());
+    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+    try (InputStream said = process.getInputStream()) {
+      if (!process.waitFor(FUSERMOUNT_SECONDS, TimeUnit.SECONDS)) {
+        process.destroyForcibly();
+        throw new IOException(String.join(" ", command) + " does not end");
       }
-      process.destroyForcibly();
-      throw new IOException(String.join(" ", command) + " does not end");
+      if (process.exitValue() != 0) {
+        throw new IOException(
+            "cannot unmount "
+                + mountPoint
+                + ": "
+                + new String(said.readAllBytes(), StandardCharsets.UTF_8).strip());
+      }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException("interrupted while unmounting " + mountPoint, e);

@@ -8,7 +8,6 @@ import io.regionfs.fuse.cache.NameGrant;
 import io.regionfs.fuse.protocol.NodeIds;
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.Reply;
-import io.regionfs.fuse.protocol.ReplyLayout.Entry;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.Header;
 import io.regionfs.fuse.protocol.RequestLayout.Link;
@@ -84,7 +83,7 @@ final class NameHandlers {
       if (e.errno() == Errno.ENOENT) {
         lookups.onAbsent(in.thread(), place);
       }
-      if (e.errno() != Errno.ENOENT || !absent(out, directory, name, mark)) {
+      if (e.errno() != Errno.ENOENT || !absent(in, out, name, mark)) {
         throw e;
       }
       return;
@@ -99,15 +98,17 @@ final class NameHandlers {
     Attributes found = answer.found();
     Lookups.Choice choice;
     try {
-      choice = lookups.choose(thread, answer);
+      choice =
+          caches.ownCalls().includes(thread)
+              ? lookups.chooseForNode(answer)
+              : lookups.choose(thread, answer);
     } catch (FsException e) {
       fileSystem.forgotten(found.inode(), 1); // the kernel does not hear of this lookup
       throw e;
     }
     if (choice.cacheable()) {
       Place place = answer.place();
-      entries.send(
-          out, place.parent(), place.name(), answer.mark(), found, () -> out.send(Entry.END));
+      entries.send(out, place.parent(), place.name(), answer.mark(), found, thread);
     } else {
       entries.sendUncached(out, choice.nodeId(), found);
     }
@@ -146,8 +147,8 @@ final class NameHandlers {
     return parent.isEmpty() ? in.node() : parent.get(0);
   }
 
-  private boolean absent(Reply out, InodeId directory, Name name, long mark) {
-    NameGrant grant = caches.keepName(directory, name, null, false, mark);
+  private boolean absent(Request in, Reply out, Name name, long mark) {
+    NameGrant grant = caches.keepName(in.nodeId(), name, null, false, mark, in.thread());
     if (grant.nanos() == 0) {
       return false;
     }
@@ -201,15 +202,16 @@ final class NameHandlers {
   }
 
   void unlink(Request in, Reply out) {
-    fileSystem.unlink(in.node(), in.name(Header.BYTES));
-    caches.onNameChanged(in.nodeId());
+    Name name = in.name(Header.BYTES);
+    fileSystem.unlink(in.node(), name);
+    caches.onRemoved(in.nodeId(), name);
     out.send();
   }
 
   void rmdir(Request in, Reply out) {
     Name name = in.name(Header.BYTES);
     fileSystem.rmdir(in.node(), name);
-    caches.onNameChanged(in.nodeId());
+    caches.onRemoved(in.nodeId(), name);
     directories.onRemoved(new Place(in.nodeId(), name));
     out.send();
   }

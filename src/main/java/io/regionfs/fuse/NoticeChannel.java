@@ -4,9 +4,12 @@ import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
 import io.regionfs.posix.Descriptors;
+import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.threads.DaemonThreads;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
@@ -28,6 +31,7 @@ final class NoticeChannel implements FuseChannel {
 
   private final FuseChannel channel;
   private final RequestGate gate;
+  private final Map<Integer, Integer> tellers = new ConcurrentHashMap<>();
 
   /** Null: the caller's thread sends. */
   private volatile @Nullable ExecutorService senders;
@@ -72,12 +76,30 @@ final class NoticeChannel implements FuseChannel {
     gate.enterNotice();
     try {
       ExecutorService isolated = senders;
-      return isolated == null
-          ? channel.tell(address, bytes)
-          : CompletableFuture.supplyAsync(() -> channel.tell(address, bytes), isolated).join();
+      return isolated == null ? channel.tell(address, bytes) : tellBy(isolated, address, bytes);
     } finally {
       gate.leave();
     }
+  }
+
+  private int tellBy(ExecutorService isolated, long address, int bytes) {
+    int caller = LibC.INSTANCE.gettid();
+    try {
+      return CompletableFuture.supplyAsync(
+              () -> {
+                tellers.put(caller, LibC.INSTANCE.gettid());
+                return channel.tell(address, bytes);
+              },
+              isolated)
+          .join();
+    } finally {
+      tellers.remove(caller);
+    }
+  }
+
+  @Override
+  public int tellerFor(int thread) {
+    return tellers.getOrDefault(thread, thread);
   }
 
   @Override

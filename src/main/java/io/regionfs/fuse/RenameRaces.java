@@ -11,6 +11,9 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,8 +24,10 @@ import org.jspecify.annotations.Nullable;
  * locks do not stop another host from changing the source in between. The answer for the target
  * must then lead to RENAME, which the filesystem decides in one step.
  *
- * <p>A LOOKUP does not say what it is for. The source is the thread's preceding request, or a name
- * that the kernel had cached. Thread-safe. Source: do_renameat2 and vfs_rename in fs/namei.c.
+ * <p>A LOOKUP does not say what it is for. The source is the thread's preceding request, a name
+ * that the kernel had cached, or one of the {@link AnonymousLookups}. The {@link SystemCall} only
+ * serves to choose among errors and to avoid needless substitutes. Thread-safe. Source:
+ * do_renameat2 and vfs_rename in fs/namei.c.
  */
 final class RenameRaces {
   /** How a LOOKUP that has found an inode is answered. */
@@ -36,6 +41,12 @@ final class RenameRaces {
     RESTART
   }
 
+  /** A lock that is held for longer may be that of the asking call. */
+  private static final Duration OWN_LOCK = Duration.ofMillis(20);
+
+  private static final Duration OTHERS_LOCK = Duration.ofSeconds(2);
+
+  private final AnonymousLookups anonymous = new AnonymousLookups();
   private final FileSystem fileSystem;
   private final KernelCaches caches;
   private final EstaleRetries retries;
@@ -61,19 +72,78 @@ final class RenameRaces {
         before != null && mayBeOutdatedSource(before, answer)
             ? afterLookup(thread, before, answer)
             : Verdict.AS_FOUND;
-    if (verdict != Verdict.AS_FOUND
-        || thread == 0
-        || !(resumed || hasLostCachedName(answer, false))) {
-      return verdict;
+    if (verdict == Verdict.AS_FOUND) {
+      verdict = afterLostNames(thread, answer, resumed && thread != 0);
+    }
+    if (thread == 0) {
+      anonymous.add(answer, caches.now());
+    }
+    return verdict;
+  }
+
+  private Verdict afterLostNames(int thread, Answer answer, boolean resumed) {
+    InodeId inode = answer.found().inode();
+    List<Place> lost = formerPlaces(inode, thread == 0, answer.askedAt());
+    lost.removeIf(
+        place ->
+            place.equals(answer.place())
+                || (!hasOneName(answer) && isNamed(inode, place.parent(), place.name())));
+    if (!resumed && lost.isEmpty()) {
+      return Verdict.AS_FOUND;
     }
     SystemCall call = SystemCall.onceAsleep(thread);
     if (call.isRenameWith(SystemCall.RENAME_NOREPLACE) && bearsRestart(thread, answer)) {
       return Verdict.RESTART;
     }
-    boolean endangered = resumed || !answer.isDirectory() || hasLostCachedName(answer, true);
-    return endangered && bearsSubstitute(thread, call, answer)
-        ? Verdict.SUBSTITUTE
-        : Verdict.AS_FOUND;
+    boolean endangered =
+        resumed
+            || !answer.isDirectory()
+            || lost.stream().anyMatch(place -> place.parent().equals(answer.place().parent()));
+    if (!endangered || !bearsSubstitute(call, answer)) {
+      return Verdict.AS_FOUND;
+    }
+    // An open gets ESTALE for the substitute of a file, which it survives only once.
+    boolean mayFail =
+        !call.isKnown() && answer.found().type() == FileType.FILE && !retries.mayRestart(thread);
+    return mayFail && awaitUnused(inode, lost, OWN_LOCK) ? Verdict.AS_FOUND : Verdict.SUBSTITUTE;
+  }
+
+  /** Where a call may have found the inode, in directories that may have changed since. */
+  private List<Place> formerPlaces(InodeId inode, boolean anonymously, long time) {
+    List<Place> places = new ArrayList<>();
+    caches.forEachSuspectName(inode, time, (parent, name) -> places.add(new Place(parent, name)));
+    if (anonymously) {
+      for (Answer earlier : anonymous.of(inode, time)) {
+        if (!caches.hasSameNames(earlier.place().parent(), earlier.mark())) {
+          places.add(earlier.place());
+        }
+      }
+    }
+    return places;
+  }
+
+  /** Returns whether it is certain that no rename has one of these lost names as its source. */
+  private boolean awaitUnused(InodeId file, List<Place> lost, Duration patience) {
+    for (Place place : lost) {
+      long began = caches.now();
+      if (!caches.awaitUnused(place.parent(), place.name(), file, patience)) {
+        return false;
+      }
+      anonymous.onRenamesEnded(place.parent(), began);
+    }
+    return true;
+  }
+
+  /** Called before the ESTALE for a file's substitute, so that the repeated call gets none. */
+  void beforeReopen(InodeId file) {
+    List<Place> lost = formerPlaces(file, true, caches.now());
+    lost.removeIf(place -> isNamed(file, place.parent(), place.name()));
+    boolean unused = awaitUnused(file, lost, OTHERS_LOCK);
+  }
+
+  /** A request has come whose call holds the directory's lock alone, and has done its lookups. */
+  void onLocked(InodeId directory) {
+    anonymous.onRenamesEnded(directory, caches.now());
   }
 
   /** Called before the ESTALE of {@link Verdict#RESTART}. */
@@ -99,12 +169,12 @@ final class RenameRaces {
     SystemCall call = SystemCall.onceAsleep(thread);
     boolean same = source.found().inode().equals(target.found().inode());
     boolean otherType = source.isDirectory() != target.isDirectory();
-    boolean certain = thread != 0 && areSourceAndTarget(source, target);
+    boolean certain = areSourceAndTarget(source, target);
     boolean mayRefuse =
         call.isKnown()
             ? call.isRenameWith(SystemCall.RENAME_NOREPLACE)
                 || (otherType && call.isRename() && !call.isRenameWith(SystemCall.RENAME_EXCHANGE))
-            : certain && (same || otherType);
+            : certain;
     if (!(same || mayRefuse) || !((same && hasOneName(target)) || hasChanged(source))) {
       return Verdict.AS_FOUND;
     }
@@ -112,10 +182,11 @@ final class RenameRaces {
     if (mayRefuse && certain && (call.isKnown() || isAbsent(source.place()))) {
       return Verdict.ABSENT;
     }
-    if (mayRefuse && call.isKnown() && bearsRestart(thread, target)) {
+    if (mayRefuse && bearsRestart(thread, target)) {
       return Verdict.RESTART;
     }
-    return same && (certain || bearsSubstitute(thread, call, target))
+    // An open looks up only one file, so the kernel has not repeated it yet.
+    return same && (certain || bearsSubstitute(call, target))
         ? Verdict.SUBSTITUTE
         : Verdict.AS_FOUND;
   }
@@ -136,31 +207,15 @@ final class RenameRaces {
     return !directories.isAt(answer.place(), answer.found().inode()) && retries.mayRestart(thread);
   }
 
-  /** An unknown call may be an open. That gets ESTALE for the substitute of a file. */
-  private boolean bearsSubstitute(int thread, SystemCall call, Answer answer) {
+  private boolean bearsSubstitute(SystemCall call, Answer answer) {
     if (call.isKnown() && !call.isRename()) {
       return false;
     }
     return switch (answer.found().type()) {
-      case FILE -> call.isKnown() || retries.mayRestart(thread);
-      case SYMLINK -> true;
+      case FILE, SYMLINK -> true;
       case DIRECTORY -> directories.isBeside(answer.place(), answer.found().inode());
       default -> call.isKnown(); // pipes and sockets belong to the kernel's inode
     };
-  }
-
-  /**
-   * @param beside only names in the same directory count
-   */
-  private boolean hasLostCachedName(Answer answer, boolean beside) {
-    InodeId inode = answer.found().inode();
-    return caches.anySuspectName(
-        inode,
-        answer.askedAt(),
-        (parent, name) ->
-            !answer.place().equals(new Place(parent, name))
-                && (!beside || parent.equals(answer.place().parent()))
-                && (hasOneName(answer) || !isNamed(inode, parent, name)));
   }
 
   private static boolean hasOneName(Answer answer) {

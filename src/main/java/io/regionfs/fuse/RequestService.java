@@ -145,7 +145,8 @@ public final class RequestService implements RequestHandler {
         reply.error(Errno.ENODATA);
       } else if (refusing) {
         dispatcher.refuse(request, reply);
-      } else {
+      } else if (!caches.hidden().answers(request, reply)
+          && !caches.writeBacks().tryAnswer(request, reply)) {
         byte[] name = activity.nameIn(request);
         long start = System.nanoTime();
         dispatcher.serve(request, reply);

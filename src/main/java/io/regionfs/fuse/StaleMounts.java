@@ -48,21 +48,30 @@ public final class StaleMounts {
    * there is a dead mount on the mount point. Then {@link #replace} moves the new mount to its
    * place.
    *
-   * <p>Only root can move mounts. For other users this method removes the dead mount, and programs
-   * can see the directory beneath until the new mount is there.
+   * <p>Only root can move mounts. Other users need {@link #makeWay}.
    */
   static Path placeFor(Path mountPoint) throws IOException {
-    if (!isStale(mountPoint)) {
-      return mountPoint;
-    }
-    if (LibC.INSTANCE.getuid() != 0) {
-      heal(mountPoint);
+    if (!mayMoveMounts() || !isStale(mountPoint)) {
       return mountPoint;
     }
     while (layers(mountPoint) > 1) {
       MountDetacher.detach(mountPoint);
     }
     return Files.createTempDirectory("regionfs-mount");
+  }
+
+  /**
+   * Removes a dead mount that cannot be replaced. Programs see the directory beneath from now on,
+   * so the caller has done all that it can before it mounts.
+   */
+  static void makeWay(Path mountPoint) throws IOException {
+    if (!mayMoveMounts()) {
+      heal(mountPoint);
+    }
+  }
+
+  private static boolean mayMoveMounts() {
+    return LibC.INSTANCE.getuid() == 0;
   }
 
   private static long layers(Path mountPoint) {

@@ -1,6 +1,9 @@
 package io.regionfs.fuse;
 
 import io.regionfs.posix.Architecture;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
+import io.regionfs.posix.Inspections;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.nio.ByteBuffer;
@@ -12,7 +15,7 @@ import java.util.stream.Stream;
 
 /**
  * The system call that a thread waits in. It shows what a request of the kernel is for, if the
- * request itself does not. Reading it takes a few microseconds. Source: proc(5), /proc/PID/syscall.
+ * request itself does not. Source: proc(5), /proc/PID/syscall.
  *
  * @param first the first argument; 0 if there is none
  * @param second the second argument; 0 if there is none
@@ -26,7 +29,7 @@ record SystemCall(long number, long first, long second, long third, int renameFl
   /** The thread is running. */
   static final SystemCall UNKNOWN = new SystemCall(-2, 0, 0, 0, 0);
 
-  /** The thread has ended, or this process may not examine it. */
+  /** The thread has ended, or this process may not examine it, or not in time. */
   static final SystemCall HIDDEN = new SystemCall(-3, 0, 0, 0, 0);
 
   static final long IO_URING_ENTER = 426;
@@ -41,9 +44,6 @@ record SystemCall(long number, long first, long second, long third, int renameFl
 
   private static final int NONE = Integer.MIN_VALUE;
   private static final int RENAMEAT2 = Architecture.choose(316, 276);
-  private static final int FCNTL = Architecture.choose(72, 25);
-  private static final int F_OFD_SETLK = 37;
-  private static final int F_OFD_SETLKW = 38;
   private static final int BIND = Architecture.choose(49, 200);
 
   private static final Set<Long> RENAMES =
@@ -82,15 +82,25 @@ record SystemCall(long number, long first, long second, long third, int renameFl
 
   /** The system call of a thread, or one of the constants above. */
   static SystemCall of(int thread) {
-    return parse(text(thread));
+    return inspect(thread, 1);
   }
 
   /** As {@link #of}. A request may be here before its thread has begun to wait for the answer. */
   static SystemCall onceAsleep(int thread) {
-    SystemCall call = of(thread);
-    for (int looks = 1; call.equals(UNKNOWN) && looks < MOST_LOOKS; looks++) {
+    return inspect(thread, MOST_LOOKS);
+  }
+
+  private static SystemCall inspect(int thread, int mostLooks) {
+    return HostFeatures.ofThisProcess().has(HostFeature.TRACING)
+        ? Inspections.BRIEF.of(thread, () -> read(thread, mostLooks), HIDDEN)
+        : HIDDEN;
+  }
+
+  private static SystemCall read(int thread, int mostLooks) {
+    SystemCall call = parse(text(thread));
+    for (int looks = 1; call.equals(UNKNOWN) && looks < mostLooks; looks++) {
       LockSupport.parkNanos(LOOK_NANOS);
-      call = of(thread);
+      call = parse(text(thread));
     }
     return call;
   }
@@ -101,9 +111,6 @@ record SystemCall(long number, long first, long second, long third, int renameFl
 
   /** What the kernel says of the thread; empty if it is {@link #HIDDEN}. */
   private static String text(int thread) {
-    if (thread == 0) {
-      return "";
-    }
     String path = "/proc/" + thread + "/syscall";
     int fd = LibC.INSTANCE.open(path, LibC.O_RDONLY | LibC.O_CLOEXEC, 0);
     if (fd < 0) {
@@ -150,10 +157,6 @@ record SystemCall(long number, long first, long second, long third, int renameFl
   /** Whether the call says what the thread does. A worker of io_uring shows its creator's. */
   boolean isKnown() {
     return number >= 0 && number != IO_URING_ENTER;
-  }
-
-  boolean setsOfdLock() {
-    return number == FCNTL && (second == F_OFD_SETLK || second == F_OFD_SETLKW);
   }
 
   boolean isRename() {

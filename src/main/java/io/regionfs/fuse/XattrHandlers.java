@@ -13,6 +13,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 
 /**
  * Handles requests about extended attributes. POSIX ACLs are among these; the kernel checks and
@@ -20,14 +21,18 @@ import java.nio.charset.StandardCharsets;
  */
 final class XattrHandlers {
   private static final String ACL_PREFIX = "system.posix_acl_";
+  private static final byte[] CAPABILITIES =
+      "security.capability".getBytes(StandardCharsets.US_ASCII);
   private static final int MAX_BYTES = 64 * 1024;
 
   private static final int KNOWN_FLAGS = 3; // XATTR_CREATE, XATTR_REPLACE
 
   private final FileSystem fileSystem;
   private final KernelCaches caches;
+  private final FailedWrites failedWrites;
 
-  XattrHandlers(FileSystem fileSystem, KernelCaches caches) {
+  XattrHandlers(FileSystem fileSystem, KernelCaches caches, FailedWrites failedWrites) {
+    this.failedWrites = failedWrites;
     this.fileSystem = fileSystem;
     this.caches = caches;
   }
@@ -82,6 +87,8 @@ final class XattrHandlers {
     byte[] name = in.string(GetXattr.NAME);
     if (isAcl(name)) {
       caches.willKeepAcls(in.node()); // also if there is no ACL
+    } else if (Arrays.equals(name, CAPABILITIES)) {
+      failedWrites.onCapabilitiesAsked(in);
     }
     send(out, fileSystem.xattr(in.node(), name), in.int32(GetXattr.SIZE));
   }

@@ -61,8 +61,12 @@ public final class Api {
             + (host.contains(":") ? "[" + host + "]" : host)
             + ":"
             + System.getenv("KUBERNETES_SERVICE_PORT");
-    namespace = Files.readString(ACCOUNT.resolve("namespace")).strip();
+    namespace = ownNamespace();
     sockets = trusting(ACCOUNT.resolve("ca.crt"));
+  }
+
+  static String ownNamespace() throws IOException {
+    return Files.readString(ACCOUNT.resolve("namespace")).strip();
   }
 
   private static SSLSocketFactory trusting(Path authorities) throws IOException {

@@ -1,6 +1,7 @@
 package io.regionfs.meta;
 
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.HostLoad;
 import java.net.InetSocketAddress;
 
 /**
@@ -41,14 +42,47 @@ public record ClusterNode(
         && capacityBytes - usedBytes - bytes > capacityBytes / 16;
   }
 
-  /** Whether so many bytes fit, although they would reach the last sixteenth of the empty host. */
-  public boolean isJustLargeEnoughFor(long bytes) {
-    return capacityBytes - bytes <= capacityBytes / 16 && bytes <= freeBytes();
+  /**
+   * Whether it can take a further backup of a part. A part that has filled its hosts may use the
+   * last sixteenth, or no host of their size could ever replace one of them.
+   */
+  public boolean hasRoomForBackup(long bytes) {
+    return hasRoomFor(bytes)
+        || (capacityBytes - bytes <= capacityBytes / 16 && bytes <= freeBytes());
   }
 
   /** Whether it is up and a host that lends memory, even if none of that is free. */
   public boolean isLender() {
     return alive && !readOnly && !program;
+  }
+
+  /** A new leader has no figures of a host until that has renewed its lease. They read as 0. */
+  public boolean isLoadKnown() {
+    return capacityBytes > 0 || drained || !fabric.isEmpty();
+  }
+
+  /** Whether it takes new files when it has room, or may do so for all that is known. */
+  public boolean mayTakeFiles() {
+    return isLender() && !drained && (capacityBytes > 0 || !isLoadKnown());
+  }
+
+  /** The same node with the figures that it has told itself. */
+  public ClusterNode with(HostLoad load) {
+    return new ClusterNode(
+        id,
+        name,
+        rpc,
+        data,
+        alive,
+        load.getCapacityBytes(),
+        load.getUsedBytes(),
+        regions,
+        fabric,
+        readOnly,
+        program,
+        version,
+        knowsLayouts,
+        load.getDrained());
   }
 
   /** The memory that it lends and no file uses. */

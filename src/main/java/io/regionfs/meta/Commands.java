@@ -1,7 +1,7 @@
 package io.regionfs.meta;
 
-import com.google.protobuf.ByteString;
 import io.regionfs.meta.CachedInode.Place;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Metadata.Closing;
 import io.regionfs.meta.NodeCache.Question;
 import io.regionfs.model.Attributes;
@@ -109,11 +109,7 @@ final class Commands {
   }
 
   private Reply forwardWithCloses(Operation.Builder operation, List<InodeId> inodes) {
-    boolean changesName =
-        operation.hasCreate()
-            || operation.hasRename()
-            || operation.hasRemove()
-            || operation.hasLink();
+    boolean changesName = !Description.of(operation.build()).names().isEmpty();
     WaitingCloses.Batch batch =
         changesName && !operation.hasForwarded() ? closes.take(inodes) : null;
     if (batch == null) {
@@ -190,7 +186,8 @@ final class Commands {
           sent,
           grant,
           forgotten,
-          CachedQueries.part(file, grant.getFile().getNoXattrs(), grant, placeBy(operation)));
+          CachedQueries.part(
+              file, grant.getFile().getNoXattrs(), grant, placeBy(request.getOperation())));
     }
     if (operation.getCreate().hasHolder() && reply.getErrno() == 0) {
       delegated.onCreated(
@@ -200,17 +197,12 @@ final class Commands {
   }
 
   /** The name under which the leader has found the file that it grants with the reply. */
-  private static @Nullable Place placeBy(Operation.Builder operation) {
-    return switch (operation.getOperationCase()) {
-      case CREATE -> place(operation.getCreate().getParent(), operation.getCreate().getName());
-      case RENAME ->
-          place(operation.getRename().getNewParent(), operation.getRename().getNewName());
-      default -> null;
-    };
-  }
-
-  private static Place place(long directory, ByteString name) {
-    return new Place(new InodeId(directory), Name.of(name.toByteArray()));
+  private static @Nullable Place placeBy(Operation operation) {
+    Description command = Description.of(operation);
+    ChangedName target = command.target();
+    return target == null || command.subject() != 0
+        ? null
+        : new Place(new InodeId(target.directory()), Name.of(target.name().toByteArray()));
   }
 
   /**

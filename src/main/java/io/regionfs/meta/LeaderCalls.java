@@ -209,7 +209,7 @@ final class LeaderCalls implements AutoCloseable {
           .setSequence(sequence)
           .setFirstAttempt(true)
           .setAcknowledged(sequences.acknowledged());
-      RequestProgress progress = CommandProgress.of(request.getOperation());
+      RequestProgress progress = Description.of(request.getOperation()).progress();
       progress.sending(open.id(), sequence);
       Reply reply = repeat(request.build(), attempts);
       // Before the number ends, because the service may forget the reply then.
@@ -392,7 +392,7 @@ final class LeaderCalls implements AutoCloseable {
     try {
       Reply reply = client.call(request, within, () -> search.isDeposed(asked, start));
       if (isAnswer(reply)) {
-        search.answered(asked);
+        search.answered(asked, reply);
       } else {
         attempts.maybeDone = true; // it may have been the leader when it received the command
       }

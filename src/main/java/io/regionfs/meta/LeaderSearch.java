@@ -121,7 +121,10 @@ final class LeaderSearch implements AutoCloseable {
   }
 
   /** The replica has answered as the leader. */
-  void answered(Target asked) {
+  void answered(Target asked, Reply reply) {
+    if (reply.hasRenewed()) {
+      replicas.learn(reply.getRenewed().getVotersList());
+    }
     notSilent(asked.replica);
   }
 
@@ -149,7 +152,7 @@ final class LeaderSearch implements AutoCloseable {
       return true;
     }
     long time = environment.nanos();
-    if (replicas.size() > 1 && time - sinceNanos >= SUSPICION.toNanos()) {
+    if (time - sinceNanos >= SUSPICION.toNanos()) {
       long last = lastRound.get();
       if (time - last >= SUSPICION.toNanos() && lastRound.compareAndSet(last, time)) {
         replicas.others(asked.replica).forEach(this::askInBackground);

@@ -80,24 +80,25 @@ public final class Messages {
 
   public static Attributes attributes(io.regionfs.proto.Attributes message) {
     return new Attributes(
-        new InodeId(message.getInode()),
-        type(message.getType()),
-        message.getMode(),
-        message.getUid(),
-        message.getGid(),
+        new Attributes.Identity(
+            new InodeId(message.getInode()),
+            type(message.getType()),
+            message.getDevice(),
+            message.getFirstVersion() != 0 ? message.getFirstVersion() : message.getInode(),
+            instant(message.getBtime())),
+        new Attributes.Access(
+            message.getMode(), message.getUid(), message.getGid(), message.getCapability()),
         message.getLinks(),
-        message.getSize(),
-        message.getAllocatedBytes(),
+        new RegionStat(
+            message.getSize(),
+            message.getAllocatedBytes(),
+            instant(message.getMtime()),
+            instant(message.getCtime())),
         instant(message.getAtime()),
-        instant(message.getMtime()),
-        instant(message.getCtime()),
-        instant(message.getBtime()),
-        message.getAtHome(),
-        message.getCapability(),
-        message.getDevice(),
-        layout(message),
-        message.getSealed() ? Seal.SEALED : message.getSealPending() ? Seal.PENDING : Seal.NONE,
-        message.getFirstVersion() != 0 ? message.getFirstVersion() : message.getInode());
+        new Attributes.Storage(
+            layout(message),
+            message.getSealed() ? Seal.SEALED : message.getSealPending() ? Seal.PENDING : Seal.NONE,
+            message.getAtHome()));
   }
 
   /** The layout of a file. One of version 0 travels in the fields that all releases know. */

@@ -110,6 +110,9 @@ public interface Metadata extends AutoCloseable {
   /** Whether this node has a lease on the inode, even one that does not cover its bytes. */
   boolean isHeld(InodeId inode);
 
+  /** Whether a delegation serves as the lease on a file. No other node has it open then. */
+  boolean isDelegated(InodeId file);
+
   /**
    * What this node holds of a file. Asks for the lease if it has none. Null if the file is gone or
    * delegated to this node, or if the node can have no leases now.

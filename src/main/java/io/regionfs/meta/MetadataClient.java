@@ -160,6 +160,11 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
+  public boolean isDelegated(InodeId file) {
+    return commands.delegated().mayCache(file) && cache.leasedNanos() > 0;
+  }
+
+  @Override
   public boolean isHeld(InodeId inode) {
     return cache.find(inode, CachedInode::holding) != null;
   }
@@ -207,8 +212,8 @@ public final class MetadataClient implements Metadata {
   public Attributes create(NewInode inode) {
     Reply reply =
         inode.open()
-            ? commands.sendAsMember(node -> Operations.createOpen(inode, node), inode.parent())
-            : commands.send(Operations.create(inode), inode.parent());
+            ? commands.sendAsMember(inode::operation, inode.parent())
+            : commands.send(inode.operation(NodeId.NONE), inode.parent());
     Attributes made = attributes(reply);
     evictions.learn(reply, inode.parent(), made.inode());
     return made;

@@ -12,7 +12,6 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.proto.ChangeLayout;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.CloseFiles;
-import io.regionfs.proto.Create;
 import io.regionfs.proto.Dropped;
 import io.regionfs.proto.ExportFile;
 import io.regionfs.proto.Link;
@@ -29,48 +28,6 @@ import org.jspecify.annotations.Nullable;
 /** Builds the messages for operations. */
 final class Operations {
   private Operations() {}
-
-  static Operation.Builder create(NewInode inode) {
-    return Operation.newBuilder().setCreate(message(inode));
-  }
-
-  /** Creates the inode and opens it for the node, in one step. */
-  static Operation.Builder createOpen(NewInode inode, NodeId node) {
-    Create.Builder create = message(inode);
-    create.setOpenForWrite(inode.openForWrite()).setOpenBy(node.value());
-    return Operation.newBuilder().setCreate(create);
-  }
-
-  private static Create.Builder message(NewInode inode) {
-    Create.Builder create = Create.newBuilder();
-    if (inode.exporter() != null) {
-      create.setExporter(Messages.exporter(inode.exporter()));
-    }
-    if (inode.parentHome() != null) {
-      create
-          .setParentHome(ByteString.copyFromUtf8(inode.parentHome()))
-          .setParentStripe(ByteString.copyFromUtf8(inode.parentStripe()));
-    }
-    if (inode.layout().hasSeveralParts() || inode.layout().part(0).hasBackups()) {
-      create.setLayout(Messages.layout(inode.layout()));
-    }
-    if (inode.name() == null) {
-      create.setUnnamed(true).setLinkable(inode.linkable());
-    } else {
-      create.setName(Messages.bytes(inode.name()));
-    }
-    return create
-        .setParent(inode.parent().value())
-        .setType(Messages.type(inode.type()))
-        .setMode(inode.mode())
-        .setUmask(inode.umask())
-        .setUid(inode.uid())
-        .setGid(inode.gid())
-        .setTarget(inode.target())
-        .setHome(inode.home().value())
-        .setDevice(inode.device())
-        .setReplicas(inode.replicas() > 1 ? inode.replicas() : 0);
-  }
 
   static Operation.Builder link(InodeId inode, InodeId parent, Name name) {
     Link.Builder link =

@@ -32,9 +32,11 @@ public final class ReadReports {
 
   /** Whether the command is such a report. */
   public static boolean isReport(Operation operation) {
-    List<Close> closes = operation.getCloseFiles().getClosesList();
-    return !closes.isEmpty()
-        && closes.stream()
-            .allMatch(close -> close.getNode() == 0 && close.getWrite() && !close.hasSettled());
+    for (Close close : operation.getCloseFiles().getClosesList()) {
+      if (close.getNode() != 0 || !close.getWrite() || close.hasSettled()) {
+        return false;
+      }
+    }
+    return operation.getCloseFiles().getClosesCount() > 0;
   }
 }

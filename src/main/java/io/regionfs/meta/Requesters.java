@@ -1,7 +1,6 @@
 package io.regionfs.meta;
 
 import io.regionfs.model.Credentials;
-import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.util.Set;
@@ -37,21 +36,12 @@ final class Requesters {
     }
   }
 
-  /** Whether the service checks who asks for this operation. */
-  private static boolean isChecked(Operation operation) {
-    return switch (operation.getOperationCase()) {
-      case CREATE, LINK, REMOVE, RENAME -> true;
-      case SET_ATTRIBUTES, SET_XATTR, REMOVE_XATTR, EXPORT_FILE -> true;
-      default -> false;
-    };
-  }
-
   /**
    * @param service carries out a command and returns the reply, also a refusal
    */
   Reply send(Request.Builder request, Function<Request.Builder, Reply> service) {
     Requester requester = current.get();
-    if (requester == null || !isChecked(request.getOperation())) {
+    if (requester == null || Description.of(request.getOperation()).permission() == null) {
       return service.apply(request);
     }
     int uid = requester.known().uid();

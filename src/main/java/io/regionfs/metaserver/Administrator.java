@@ -1,10 +1,13 @@
 package io.regionfs.metaserver;
 
 import io.regionfs.meta.MetadataProtocol;
-import io.regionfs.metaserver.ReplicatedLog.Leadership;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.log.ReplicaGroup;
+import io.regionfs.metaserver.log.ReplicatedLog;
+import io.regionfs.metaserver.log.ReplicatedLog.Leadership;
+import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.metaserver.term.Proposals;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.AdministrationReply;

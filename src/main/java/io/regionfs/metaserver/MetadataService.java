@@ -1,11 +1,15 @@
 package io.regionfs.metaserver;
 
 import io.micrometer.core.instrument.MeterRegistry;
-import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
-import io.regionfs.metaserver.ReplicatedLog.Leadership;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.log.ReplicaGroup;
+import io.regionfs.metaserver.log.ReplicatedLog;
+import io.regionfs.metaserver.log.ReplicatedLog.Leadership;
+import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.Changes;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.metaserver.term.NodeClients;
+import io.regionfs.metaserver.term.ServiceMetrics;
+import io.regionfs.metaserver.term.Term;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
@@ -18,6 +22,7 @@ import io.regionfs.threads.EventLoop;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -57,7 +62,8 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
   /** Null while this replica does not lead. */
   private @Nullable LeaderState leading;
 
-  private static final class Call {
+  /** A call from its arrival, which is an event, to its outcome. */
+  private final class Call implements Runnable, BiConsumer<Reply, @Nullable Throwable> {
     final Request request;
     final RpcResponder responder;
     final long arrived;
@@ -67,12 +73,21 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
       this.responder = responder;
       this.arrived = arrived;
     }
-  }
 
-  /** A service that cannot call nodes, and so grants no cache leases. */
-  public MetadataService(
-      Environment environment, MetadataOptions options, Replica replica, ReplicatedLog log) {
-    this(environment, options, replica, log, null, null, new CompositeMeterRegistry());
+    @Override
+    public void run() {
+      unanswered.add(this);
+      try {
+        var unused = router.answer(leading, request).whenComplete(this);
+      } catch (RuntimeException | LinkageError | AssertionError | VirtualMachineError e) {
+        answer(this, router.failed(request, e));
+      }
+    }
+
+    @Override
+    public void accept(Reply reply, @Nullable Throwable failure) {
+      answer(this, failure == null ? reply : router.failed(request, failure));
+    }
   }
 
   /**
@@ -107,7 +122,7 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
     this.heap = heap;
     this.nodes = transport == null ? null : new NodeClients(transport);
     this.metrics = new ServiceMetrics(registry, environment);
-    this.router = new RequestRouter(options, replica, log, environment, metrics);
+    this.router = new RequestRouter(options, log, environment, metrics);
     observe(group, registry);
     environment.checkAfterEachEvent(this::checkInvariants);
     // One event, so that changes which the log reports meanwhile follow its present state.
@@ -133,14 +148,14 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
         "leases.held",
         "Leases on inodes",
         this,
-        s -> s.ofLeader(leader -> leader.caches().leases()));
+        s -> s.ofLeader(leader -> leader.caches.leases()));
     ServiceMetrics.gauge(
         registry,
         "locks",
         "Locked ranges of files, and requests that wait for theirs",
         this,
         s ->
-            s.ofLeader(leader -> leader.locks().count())
+            s.ofLeader(leader -> leader.locks.count())
                 + s.replica.<Integer>read(names -> names.locks().total()));
   }
 
@@ -157,13 +172,13 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
 
   private void onLeadership(Leadership now) {
     metrics.leaderChanged();
-    if (leading != null && now.leads() && leading.term().number() == now.term()) {
+    if (leading != null && now.leads() && leading.term.number() == now.term()) {
       return;
     }
     endTerm();
     if (now.leads() && !closed) {
-      Term term = new Term(now.term(), loop, environment);
-      leading = new LeaderState(options, term, replica, log, nodes, heap, metrics);
+      Term term = new Term(now.term(), replica.read(names -> names), loop, environment);
+      leading = new LeaderState(options, term, log, nodes, heap, metrics);
       LOG.info("Leads in term {}", now.term());
     }
   }
@@ -171,8 +186,8 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
   /** Commands may still be applied. Only the next leader knows when they can be answered. */
   private void endTerm() {
     if (leading != null) {
-      LOG.info("No longer leads in term {}", leading.term().number());
-      leading.term().end();
+      LOG.info("No longer leads in term {}", leading.term.number());
+      leading.term.end();
       leading = null;
       NotLeading ended = new NotLeading("this replica led before");
       List.copyOf(unanswered).forEach(call -> answer(call, router.failed(call.request, ended)));
@@ -181,17 +196,7 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
 
   @Override
   public void handle(Request request, RpcResponder responder) {
-    Call call = new Call(request, responder, environment.nanos());
-    loop.execute(() -> onCall(call));
-  }
-
-  @SuppressWarnings("FutureReturnValueIgnored") // a failure is answered
-  private void onCall(Call call) {
-    unanswered.add(call);
-    Term.attempt(() -> router.answer(leading, call.request))
-        .whenComplete(
-            (reply, failure) ->
-                answer(call, failure == null ? reply : router.failed(call.request, failure)));
+    loop.execute(new Call(request, responder, environment.nanos()));
   }
 
   private void answer(Call call, Reply reply) {

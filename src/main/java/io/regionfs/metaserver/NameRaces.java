@@ -1,19 +1,17 @@
 package io.regionfs.metaserver;
 
-import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.Namespace;
-import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.Errno;
-import io.regionfs.proto.Create;
-import io.regionfs.proto.Operation;
-import io.regionfs.proto.Rename;
+import io.regionfs.proto.LookupQuery;
+import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
-import io.regionfs.proto.Request;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,48 +24,26 @@ import org.jspecify.annotations.Nullable;
 final class NameRaces {
   private static final Reply TAKEN = FixedReplies.refusal(Errno.EEXIST, "the name exists");
 
-  private final Replica replica;
-  private final Proposals proposals;
+  private final Namespace names;
 
   /** For each name: completes when the command in progress has its outcome. */
-  private final Map<Place, CompletableFuture<Void>> proposed = new HashMap<>();
+  private final Map<ChangedName, CompletableFuture<Void>> proposed = new HashMap<>();
 
-  private record Place(long parent, ByteString name) {}
-
-  NameRaces(Replica replica, Proposals proposals) {
-    this.replica = replica;
-    this.proposals = proposals;
+  NameRaces(Namespace names) {
+    this.names = names;
   }
 
-  /** Fails as the proposal does. */
-  CompletableFuture<Reply> decide(Request request, Supplier<CompletableFuture<Reply>> proposal) {
-    Place name = request.getFirstAttempt() ? neededBy(request.getOperation()) : null;
-    return name == null ? proposal.get() : decide(request, name, proposal, false);
+  /** The end of the present turn; null if no command has one. */
+  @Nullable CompletableFuture<Void> turnFor(ChangedName name) {
+    return proposed.get(name);
   }
 
-  /**
-   * @param current whether a barrier has passed since the command arrived
-   */
-  private CompletableFuture<Reply> decide(
-      Request request, Place name, Supplier<CompletableFuture<Reply>> proposal, boolean current) {
-    CompletableFuture<Void> rival = proposed.get(name);
-    if (rival != null) {
-      return rival.thenCompose(over -> decide(request, name, proposal, current));
-    }
-    Reply lost = replica.<@Nullable Reply>read(names -> refusal(names, request, name));
-    if (lost != null) {
-      return current
-          ? CompletableFuture.completedFuture(lost)
-          : proposals.barrier().thenCompose(passed -> decide(request, name, proposal, true));
-    }
-    CompletableFuture<Void> over = new CompletableFuture<>();
-    proposed.put(name, over);
-    return Term.attempt(proposal)
-        .whenComplete(
-            (reply, failure) -> {
-              proposed.remove(name);
-              over.complete(null);
-            });
+  void beginTurn(ChangedName name) {
+    proposed.put(name, new CompletableFuture<>());
+  }
+
+  void endTurn(ChangedName name) {
+    Objects.requireNonNull(proposed.remove(name)).complete(null);
   }
 
   /** Whether the reply may be one of this class. */
@@ -75,36 +51,27 @@ final class NameRaces {
     return reply.getErrno() == Errno.EEXIST.code() || reply.getErrno() == Errno.ENOENT.code();
   }
 
-  private static @Nullable Place neededBy(Operation operation) {
-    Create create = operation.getCreate();
-    Rename rename = operation.getRename();
-    return switch (operation.getOperationCase()) {
-      case CREATE -> create.getUnnamed() ? null : new Place(create.getParent(), create.getName());
-      case REMOVE -> new Place(operation.getRemove().getParent(), operation.getRemove().getName());
-      case RENAME ->
-          rename.getFlags() != 0 ? null : new Place(rename.getOldParent(), rename.getOldName());
-      default -> null;
-    };
+  /** Null unless the command has certainly lost the name. */
+  @Nullable Reply refusal(Description command, ChangedName name) {
+    boolean exists = names.numberOf(name) != 0;
+    if (exists != command.makesInode()
+        || command.operation().hasForwarded()
+        || command.directories().stream().anyMatch(names.inodes().delegations()::isDelegated)) {
+      return null;
+    }
+    if (exists) {
+      return TAKEN;
+    }
+    Reply source = lookUp(name);
+    // A bad name has its own error.
+    int target = command.target() == null ? 0 : lookUp(command.target()).getErrno();
+    return source.getErrno() == Errno.ENOENT.code() && (target == 0 || target == source.getErrno())
+        ? source
+        : null;
   }
 
-  private static @Nullable Reply refusal(Namespace names, Request request, Place name) {
-    if (request.getOperation().hasForwarded()
-        || names.inodes().delegations().isDelegated(name.parent)
-        || names.answered(request.getClientId(), request.getSequence()) != null) {
-      return null;
-    }
-    Reply found = names.query(Grants.lookup(name.parent, name.name));
-    if (request.getOperation().hasCreate()) {
-      return found.getErrno() == 0 ? TAKEN : null;
-    }
-    if (found.getErrno() != Errno.ENOENT.code()) {
-      return null;
-    }
-    Rename rename = request.getOperation().getRename();
-    int target = names.query(Grants.lookup(rename.getNewParent(), rename.getNewName())).getErrno();
-    boolean sure = // a bad target has its own error, and only its holder may know it
-        (target == 0 || target == Errno.ENOENT.code())
-            && !names.inodes().delegations().isDelegated(rename.getNewParent());
-    return sure ? found : null;
+  private Reply lookUp(ChangedName name) {
+    var lookup = LookupQuery.newBuilder().setParent(name.directory()).setName(name.name());
+    return names.query(Query.newBuilder().setLookup(lookup).build());
   }
 }

@@ -1,13 +1,21 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.Trait;
 import io.regionfs.meta.MetadataProtocol;
-import io.regionfs.metaserver.ReplicatedLog.Leadership;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.log.LogFailureException;
+import io.regionfs.metaserver.log.LogFullException;
+import io.regionfs.metaserver.log.ReplicatedLog;
+import io.regionfs.metaserver.log.ReplicatedLog.Leadership;
+import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.members.ReadOnlyHosts;
+import io.regionfs.metaserver.members.ReplacedProcesses;
 import io.regionfs.metaserver.state.FixedReplies;
-import io.regionfs.metaserver.state.Replica;
+import io.regionfs.metaserver.state.Namespace;
+import io.regionfs.metaserver.term.Proposals;
+import io.regionfs.metaserver.term.ServiceMetrics;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Membership;
-import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.ServiceReport;
@@ -26,30 +34,21 @@ final class RequestRouter {
   private static final Logger LOG = LoggerFactory.getLogger(RequestRouter.class);
 
   private final MetadataOptions options;
-  private final Replica replica;
   private final ReplicatedLog log;
   private final Environment environment;
   private final ServiceMetrics metrics;
   private final long started;
-  private final ReadOnlyHosts readOnlyHosts;
-  private final ReplacedProcesses replaced;
   private long commands;
   private long queries;
 
   RequestRouter(
-      MetadataOptions options,
-      Replica replica,
-      ReplicatedLog log,
-      Environment environment,
-      ServiceMetrics metrics) {
+      MetadataOptions options, ReplicatedLog log, Environment environment, ServiceMetrics metrics) {
+
     this.options = options;
-    this.replica = replica;
     this.log = log;
     this.environment = environment;
     this.metrics = metrics;
     this.started = environment.nanos();
-    this.readOnlyHosts = new ReadOnlyHosts(replica);
-    this.replaced = new ReplacedProcesses(replica);
   }
 
   /**
@@ -63,18 +62,20 @@ final class RequestRouter {
     if (now == null) {
       return CompletableFuture.completedFuture(askAnother("this replica does not lead"));
     }
-    Reply refusal = readOnlyHosts.refusal(request);
+    Namespace names = now.term.names();
+    Reply refusal = new ReadOnlyHosts(names).refusal(request);
     if (refusal != null) {
       return CompletableFuture.completedFuture(refusal);
     }
-    if (replaced.refusal(request) == null) {
+    if (ReplacedProcesses.refusal(names, request) == null) {
       return route(now, request);
     }
     // A deposed leader may not know yet that the sender has joined.
-    return now.barrier()
+    return now.proposals
+        .barrier()
         .thenCompose(
             passed -> {
-              Reply certain = replaced.refusal(request);
+              Reply certain = ReplacedProcesses.refusal(names, request);
               return certain == null
                   ? route(now, request)
                   : CompletableFuture.completedFuture(certain);
@@ -87,7 +88,7 @@ final class RequestRouter {
       case PING -> CompletableFuture.completedFuture(FixedReplies.DONE);
       case QUERY -> query(now, request);
       case OPERATION -> operation(now, request);
-      case LOCKS -> now.locks().onCall(request.getNode(), request.getLocks());
+      case LOCKS -> now.locks.onCall(request.getNode(), request.getLocks());
       case MEMBERSHIP -> membership(now, request, request.getMembership());
       default -> refuse(Errno.EINVAL, "not a call for the metadata service");
     };
@@ -99,76 +100,64 @@ final class RequestRouter {
 
   private CompletableFuture<Reply> query(LeaderState now, Request request) {
     queries++;
-    if (request.getLeaseTerm() == now.term().number()) {
-      Reply atOnce = now.caches().answerHolder(request);
+    if (request.getLeaseTerm() == now.term.number()) {
+      Reply atOnce = now.caches.answerHolder(request);
       if (atOnce != null) {
         return CompletableFuture.completedFuture(atOnce);
       }
     }
     CompletableFuture<Void> barrier =
         metrics
-            .timeBarrier(now.barrier(), environment.nanos())
-            .thenCompose(passed -> now.allowances().before(request.getQuery()));
+            .timeBarrier(now.proposals.barrier(), environment.nanos())
+            .thenCompose(passed -> now.allowances.before(request.getQuery()));
     return switch (request.getQuery().getQueryCase()) {
-      case SPACE ->
-          barrier.thenApply(passed -> now.members().space(request.getQuery().getSpaceAt()));
-      case NODES -> barrier.thenApply(passed -> now.members().list());
-      case EVICTING_DIRECTORIES -> barrier.thenApply(passed -> now.evictions().list());
+      case SPACE -> barrier.thenApply(passed -> now.members.space(request.getQuery().getSpaceAt()));
+      case NODES -> barrier.thenApply(passed -> now.members.list());
+      case EVICTING_DIRECTORIES -> barrier.thenApply(passed -> now.evictions.list());
       case SERVICE -> barrier.thenApply(passed -> report(now));
       case FILE_COUNTS ->
           barrier
-              .thenCompose(passed -> now.caches().answer(request))
-              .thenApply(now.absent()::withTimes);
+              .thenCompose(passed -> now.caches.answer(request))
+              .thenApply(now.absent::withTimes);
       case CONFLICTING_LOCK ->
           barrier
-              .thenCompose(passed -> now.caches().answer(request))
+              .thenCompose(passed -> now.caches.answer(request))
               .thenCompose(
-                  inLog -> now.locks().conflicting(request.getQuery().getConflictingLock(), inLog));
-      case QUOTAS -> barrier.thenApply(passed -> now.members().quotas(request.getQuery()));
-      default -> barrier.thenCompose(passed -> now.caches().answer(request));
+                  inLog -> now.locks.conflicting(request.getQuery().getConflictingLock(), inLog));
+      case QUOTAS -> barrier.thenApply(passed -> now.members.quotas(request.getQuery()));
+      default -> barrier.thenCompose(passed -> now.caches.answer(request));
     };
   }
 
   private CompletableFuture<Reply> operation(LeaderState now, Request request) {
-    Operation operation = request.getOperation();
-    switch (operation.getOperationCase()) {
-      case ADD_NODE, EXPIRE_NODE, END_LAPSED_WRITES -> {
-        return refuse(Errno.EINVAL, "members come and go by membership calls");
-      }
-      case EVICT -> {
-        return refuse(Errno.EINVAL, "files are evicted by the service");
-      }
-      case ADD_LOCK_MARK, END_LOCK_MARKS -> {
-        return refuse(Errno.EINVAL, "files are marked by the service");
-      }
-      case END_SESSIONS -> {
-        return refuse(Errno.EINVAL, "sessions are ended by the service");
-      }
-      default -> {}
+    Description command = Description.of(request.getOperation());
+    if (command.is(Trait.LEADER_ONLY)) {
+      return refuse(
+          Errno.EINVAL, "only the service gives " + command.operation().getOperationCase());
     }
     if (request.getClientId() == 0 || request.getSequence() == 0) {
       return refuse(Errno.EINVAL, "a command needs the id of its client and a number");
     }
     commands++;
-    return now.command(request);
+    return now.command(request, command);
   }
 
   private CompletableFuture<Reply> membership(
       LeaderState now, Request request, Membership membership) {
     return switch (membership.getMembershipCase()) {
       case JOIN ->
-          now.members()
+          now.members
               .join(request)
-              .thenApply(reply -> now.locks().logged().withPlaces(membership.getJoin(), reply));
+              .thenApply(reply -> now.locks.logged().withPlaces(membership.getJoin(), reply));
       // The barrier prevents a replica that was deposed before the call from renewing a lease.
       case RENEW ->
-          now.barrier()
-              .thenApply(
-                  passed -> now.members().renew(membership.getRenew(), now.evictions()::covers))
-              .thenApply(reply -> now.evictions().renewed(membership.getRenew(), reply));
+          now.proposals
+              .barrier()
+              .thenApply(passed -> now.members.renew(membership.getRenew(), now.evictions::covers))
+              .thenApply(reply -> now.evictions.renewed(membership.getRenew(), reply));
       case RESTARTING ->
-          CompletableFuture.completedFuture(now.members().onRestarting(membership.getRestarting()));
-      case LEAVE -> now.members().leave(membership.getLeave());
+          CompletableFuture.completedFuture(now.members.onRestarting(membership.getRestarting()));
+      case LEAVE -> now.members.leave(membership.getLeave());
       case MEMBERSHIP_NOT_SET -> refuse(Errno.EINVAL, "unknown membership call");
     };
   }
@@ -176,12 +165,10 @@ final class RequestRouter {
   private Reply report(LeaderState now) {
     ServiceReport.Builder report =
         ServiceReport.newBuilder()
-            .setClusterId(NodeMembership.clusterId(options, replica))
+            .setClusterId(now.members.clusterId())
             .setLeader(options.name())
-            .setInodes(replica.read(namespace -> namespace.inodes().count()))
-            .setLocks(
-                now.locks().count()
-                    + replica.<Long>read(namespace -> (long) namespace.locks().total()))
+            .setInodes(now.term.names().inodes().count())
+            .setLocks(now.locks.count() + (long) now.term.names().locks().total())
             .setCommands(commands)
             .setQueries(queries)
             .setUptimeSeconds(Duration.ofNanos(environment.nanos() - started).toSeconds());

@@ -5,80 +5,101 @@ import java.time.Instant;
 /**
  * What stat(2) shows of an inode, and where its bytes are.
  *
- * @param mode permission bits, 07777, without the type
- * @param size bytes; of a symlink the length of its target
- * @param allocatedBytes memory that the region holds; st_blocks is this in units of 512
- * @param atHome whether the home is the authority on size, mtime, ctime and allocatedBytes. The
- *     values here are then those that were committed last.
- * @param capability whether programs get capabilities(7) from this file
- * @param device of a device: its major and minor number as Linux packs them in 32 bits
- * @param layout where the bytes of a file are; {@link Layout#NONE} for other types
- * @param shownNumber st_ino: the inode's number, or that of the first version of a cache's file
+ * @param stat the size of a symlink is the length of its target
  */
 public record Attributes(
-    InodeId inode,
-    FileType type,
-    int mode,
-    int uid,
-    int gid,
-    int links,
-    long size,
-    long allocatedBytes,
-    Instant atime,
-    Instant mtime,
-    Instant ctime,
-    Instant btime,
-    boolean atHome,
-    boolean capability,
-    int device,
-    Layout layout,
-    Seal seal,
-    long shownNumber) {
-  /** For an inode that is no device, and has at most one host. */
-  public Attributes(
-      InodeId inode,
-      FileType type,
-      int mode,
-      int uid,
-      int gid,
-      int links,
-      long size,
-      long allocatedBytes,
-      Instant atime,
-      Instant mtime,
-      Instant ctime,
-      Instant btime,
-      NodeId home,
-      boolean atHome,
-      boolean capability) {
-    this(
-        inode,
-        type,
-        mode,
-        uid,
-        gid,
-        links,
-        size,
-        allocatedBytes,
-        atime,
-        mtime,
-        ctime,
-        btime,
-        atHome,
-        capability,
-        0,
-        Layout.plain(home),
-        Seal.NONE,
-        inode.value());
+    Identity identity, Access access, int links, RegionStat stat, Instant atime, Storage storage) {
+  /**
+   * @param device of a device: its major and minor number as Linux packs them in 32 bits
+   * @param shownNumber st_ino: the inode's number, or that of the first version of a cache's file
+   */
+  public record Identity(
+      InodeId inode, FileType type, int device, long shownNumber, Instant btime) {}
+
+  /**
+   * @param mode permission bits, 07777, without the type
+   * @param capability whether programs get capabilities(7) from this file
+   */
+  public record Access(int mode, int uid, int gid, boolean capability) {}
+
+  /**
+   * @param layout where the bytes of a file are; {@link Layout#NONE} for other types
+   * @param atHome whether the home is the authority on the stat. The one here is then that which
+   *     was committed last.
+   */
+  public record Storage(Layout layout, Seal seal, boolean atHome) {}
+
+  public InodeId inode() {
+    return identity.inode();
+  }
+
+  public FileType type() {
+    return identity.type();
+  }
+
+  public int device() {
+    return identity.device();
+  }
+
+  public long shownNumber() {
+    return identity.shownNumber();
+  }
+
+  public Instant btime() {
+    return identity.btime();
+  }
+
+  public int mode() {
+    return access.mode();
+  }
+
+  public int uid() {
+    return access.uid();
+  }
+
+  public int gid() {
+    return access.gid();
+  }
+
+  public boolean capability() {
+    return access.capability();
+  }
+
+  public long size() {
+    return stat.size();
+  }
+
+  public long allocatedBytes() {
+    return stat.allocatedBytes();
+  }
+
+  public Instant mtime() {
+    return stat.mtime();
+  }
+
+  public Instant ctime() {
+    return stat.ctime();
+  }
+
+  public Layout layout() {
+    return storage.layout();
+  }
+
+  public Seal seal() {
+    return storage.seal();
+  }
+
+  public boolean atHome() {
+    return storage.atHome();
   }
 
   /** The node that has the size of a file; {@link NodeId#NONE} for other types. */
   public NodeId home() {
-    return layout.home();
+    return layout().home();
   }
 
   public boolean isSealed() {
-    return seal == Seal.SEALED;
+    return seal() == Seal.SEALED;
   }
 
   /** Whether it is a file of a cache: it is sealed, and has an origin instead of a home. */
@@ -88,56 +109,22 @@ public record Attributes(
 
   /** Whether the node is the primary of a part of the file. */
   public boolean isAt(NodeId node) {
-    return layout.roleOf(node) == ReplicaSet.Role.PRIMARY;
+    return layout().roleOf(node) == ReplicaSet.Role.PRIMARY;
   }
 
   public Attributes withAtime(Instant time) {
-    return new Attributes(
-        inode,
-        type,
-        mode,
-        uid,
-        gid,
-        links,
-        size,
-        allocatedBytes,
-        time,
-        mtime,
-        ctime,
-        btime,
-        atHome,
-        capability,
-        device,
-        layout,
-        seal,
-        shownNumber);
+    return new Attributes(identity, access, links, stat, time, storage);
   }
 
   /**
    * The same inode with the size, memory and times from its home. The ctime is the later one of
    * both, unless the one here is far in the future: then a wrong clock gave it.
    */
-  public Attributes with(RegionStat stat) {
-    Instant changed =
-        stat.ctime().isAfter(ctime) || ChangeTimes.isFarAhead(ctime) ? stat.ctime() : ctime;
-    return new Attributes(
-        inode,
-        type,
-        mode,
-        uid,
-        gid,
-        links,
-        stat.size(),
-        stat.allocatedBytes(),
-        atime,
-        stat.mtime(),
-        changed,
-        btime,
-        atHome,
-        capability,
-        device,
-        layout,
-        seal,
-        shownNumber);
+  public Attributes with(RegionStat home) {
+    RegionStat merged =
+        home.ctime().isAfter(ctime()) || ChangeTimes.isFarAhead(ctime())
+            ? home
+            : new RegionStat(home.size(), home.allocatedBytes(), home.mtime(), ctime());
+    return new Attributes(identity, access, links, merged, atime, storage);
   }
 }

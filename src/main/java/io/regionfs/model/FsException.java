@@ -15,11 +15,11 @@ public class FsException extends RuntimeException {
   }
 
   /**
-   * Whether programs get this error all the time, for a name or an attribute that does not exist.
-   * To collect a stack trace would take longer than to look for the name.
+   * Whether programs get this error all the time, for a name or an attribute that exists or does
+   * not. To collect a stack trace would take longer than to look for the name.
    */
   private static boolean isNormalAnswer(Errno errno) {
-    return errno == Errno.ENOENT || errno == Errno.ENODATA;
+    return errno == Errno.ENOENT || errno == Errno.ENODATA || errno == Errno.EEXIST;
   }
 
   public FsException(Errno errno, String detail, Throwable cause) {

@@ -111,6 +111,23 @@ public final class HeapLimit {
         + "m";
   }
 
+  /** Why so many further bytes would not fit, and the heap that they need; empty if they fit. */
+  public synchronized String refusalOf(long bytes) {
+    if (heap.used() + bytes <= limit) {
+      return "";
+    }
+    measure();
+    // The collector withholds a part of what -Xmx says.
+    long needed = (live + bytes) / (LIVE_PERCENT - 5) * 100;
+    return live + bytes <= limit ? "" : tooSmall(heap.max(), needed);
+  }
+
+  /** The refusal of a heap that would have to be so large. */
+  public static String tooSmall(long bytes, long neededBytes) {
+    return "the Java heap of %d MiB is too small for that: start the process with REGIONFS_JAVA_OPTS=-Xmx%dm"
+        .formatted(bytes >> 20, (neededBytes >> 20) + 1);
+  }
+
   /** What status shows; empty if there is room. A full heap is measured again from time to time. */
   public String trouble() {
     return full && !look() ? "takes no new files, as " + refusal() : "";

@@ -83,6 +83,13 @@ public final class PermissionRules {
     }
   }
 
+  /** The owner and the group that a new inode is asked to have. */
+  public void own(int uid, int gid) {
+    if (uid != who.uid() || gid != who.gid()) {
+      throw new FsException(Errno.EPERM, "a new inode belongs to whoever makes it");
+    }
+  }
+
   /** What fs.protected_hardlinks demands of the inode that gets another name. */
   public void protectedHardLink(InodeId linked) {
     ProtectedInode inode = inodes.get(linked);

@@ -2,6 +2,7 @@ package io.regionfs.monitor;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.admin.ActivityReply;
+import io.regionfs.admin.Deployment;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.client.Addresses;
@@ -42,13 +43,12 @@ public final class ActivityReport implements AutoCloseable {
 
   /**
    * @param cluster closed with this object
-   * @param service where the metadata service is, as {@code --meta} takes it
    */
   public ActivityReport(
-      ClusterActivity cluster, KnownPeers peers, MetadataReport metadata, String service) {
+      ClusterActivity cluster, KnownPeers peers, MetadataReport metadata, Deployment deployment) {
     this.cluster = cluster;
     this.peers = peers;
-    this.troubles = new Troubles(service);
+    this.troubles = new Troubles(deployment);
     this.metadata =
         new RenewedValue<>(
             () -> metadata.ask(null, null).service(),

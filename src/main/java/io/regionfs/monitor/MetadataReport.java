@@ -11,6 +11,7 @@ import io.regionfs.rpc.RpcTransport;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MetadataReport {
   private final RpcTransport transport;
-  private final List<InetSocketAddress> addresses;
+  private final Supplier<List<InetSocketAddress>> addresses;
   private final Metadata impatient;
 
   /**
@@ -27,9 +28,9 @@ public final class MetadataReport {
    * @param impatient a client that fails soon instead of waiting until the service answers
    */
   public MetadataReport(
-      RpcTransport transport, List<InetSocketAddress> addresses, Metadata impatient) {
+      RpcTransport transport, Supplier<List<InetSocketAddress>> addresses, Metadata impatient) {
     this.transport = transport;
-    this.addresses = List.copyOf(addresses);
+    this.addresses = addresses;
     this.impatient = impatient;
   }
 
@@ -92,7 +93,7 @@ public final class MetadataReport {
 
   private ReplicaStates replicas() {
     List<ReplicaCalls.Answer> answers;
-    try (ReplicaCalls replicas = new ReplicaCalls(transport, addresses)) {
+    try (ReplicaCalls replicas = new ReplicaCalls(transport, addresses.get())) {
       answers = replicas.status();
     }
     List<NodeStatus.Replica> list = new ArrayList<>();

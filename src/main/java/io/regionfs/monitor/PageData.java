@@ -27,9 +27,11 @@ import org.slf4j.LoggerFactory;
 public final class PageData implements WebPage.Source, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PageData.class);
   private static final Duration FRESH = Duration.ofSeconds(1);
-  private static final long PERIOD_SECONDS = 10;
   private static final long FILES = 20;
   private static final long AVERAGED_SECONDS = 5;
+
+  /** How often the history is collected. */
+  public static final Duration PERIOD = Duration.ofSeconds(10);
 
   /** What the page shows of the present. */
   public static final HostMessages.ActivityRequest REQUEST =
@@ -53,7 +55,7 @@ public final class PageData implements WebPage.Source, AutoCloseable {
             System::nanoTime,
             task -> DaemonThreads.start(task, "page-ask"));
     Future<?> unused =
-        thread.scheduleWithFixedDelay(this::collect, 0, PERIOD_SECONDS, TimeUnit.SECONDS);
+        thread.scheduleWithFixedDelay(this::collect, 0, PERIOD.toSeconds(), TimeUnit.SECONDS);
   }
 
   private void collect() {

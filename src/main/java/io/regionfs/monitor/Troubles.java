@@ -1,13 +1,14 @@
 package io.regionfs.monitor;
 
+import io.regionfs.admin.Deployment;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.NodeStatus.Trouble;
+import io.regionfs.admin.Remedy;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Counts;
 import io.regionfs.model.FileHealth;
 import io.regionfs.model.Sizes;
 import io.regionfs.monitor.activity.ClusterActivity;
-import io.regionfs.posix.ShellWords;
 import io.regionfs.proto.Activity;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,10 +17,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides what is wrong in the cluster, and says what to do about it. {@code status}, {@code top},
  * the page and the metrics all show this list.
- *
- * @param service where the metadata service is, as {@code --meta} takes it
  */
-public record Troubles(String service) {
+public record Troubles(Deployment deployment) {
   /** Writes fail when the rest is used up. */
   private static final double NEARLY_FULL = 0.95;
 
@@ -30,109 +29,124 @@ public record Troubles(String service) {
   public List<Trouble> of(
       List<ClusterActivity.Host> hosts, @Nullable HurtFiles files, NodeStatus.Service metadata) {
     List<Trouble> found = new ArrayList<>();
-    String metaStatus =
-        "'regionfs meta status DIR' (without a mount: --meta "
-            + service
-            + ", and any --secret-file)";
+    Remedy metaStatus =
+        new Remedy(
+            "to see the state and version of each replica", deployment.command("meta", "status"));
     if (!metadata.reachable()) {
       found.add(
-          new Trouble(
+          Trouble.of(
               "",
               "the metadata service does not answer: paths cannot be looked up or changed, and"
                   + " replicated files wait",
-              "start its replicas again; " + metaStatus + " lists them"));
+              deployment.startReplicas(),
+              metaStatus));
     } else if (metadata.trouble() != null && !metadata.trouble().isEmpty()) {
-      found.add(new Trouble("", "metadata service: " + metadata.trouble(), "see " + metaStatus));
-    } else if (files == null) {
+      String text = "metadata service: " + metadata.trouble();
       found.add(
-          new Trouble(
-              "",
-              "the metadata service cannot count damaged files",
-              metaStatus + " shows whether its replicas work and have this host's version"));
+          metadata.replicas().stream().allMatch(NodeStatus.Replica::reachable)
+              ? Trouble.of("", text, metaStatus)
+              : Trouble.of("", text, deployment.startReplicas(), metaStatus));
+    } else if (files == null) {
+      found.add(Trouble.of("", "the metadata service cannot count damaged files", metaStatus));
     }
     for (ClusterActivity.Host host : hosts) {
       if (host.node().alive()) {
         addLiving(host, found);
       }
       if (files != null) {
-        addFiles(host.node(), files, found);
+        addFiles(host.node(), comeback(host.node(), hosts), files, found);
       }
     }
     return found;
   }
 
-  private static void addLiving(ClusterActivity.Host host, List<Trouble> found) {
+  private void addLiving(ClusterActivity.Host host, List<Trouble> found) {
     String name = host.node().name();
     Activity activity = host.activity();
     if (activity == null) {
-      found.add(
-          new Trouble(
-              name,
-              host.failure(),
-              "see regionfs.log in the state directory of that host's mount"));
+      found.add(Trouble.of(name, host.failure(), deployment.readLog(name)));
       return;
     }
     if (!activity.getTrouble().isEmpty()) {
-      found.add(
-          new Trouble(
-              name,
-              activity.getTrouble(),
-              "'regionfs doctor' and regionfs.log on that host say more"));
+      found.add(Trouble.of(name, activity.getTrouble(), deployment.readLog(name)));
     }
     if (activity.getUsedBytes() > NEARLY_FULL * activity.getLentBytes()) {
       found.add(
-          new Trouble(
+          Trouble.of(
               name,
               "has used "
                   + Sizes.format(activity.getUsedBytes())
                   + " of "
                   + Sizes.format(activity.getLentBytes())
                   + " of its memory",
-              "remove files there, or mount with more --memory"));
+              deployment.addMemory(name),
+              new Remedy("to move files to hosts with more room", deployment.command("balance"))));
     }
   }
 
+  private Remedy comeback(ClusterNode host, List<ClusterActivity.Host> hosts) {
+    boolean replaced =
+        !host.alive()
+            && hosts.stream()
+                .anyMatch(other -> other.node().alive() && other.node().name().equals(host.name()));
+    return replaced
+        ? Remedy.of("a new node has its name, but not its state directory and its files")
+        : deployment.startHost(host.name());
+  }
+
   /** A host that has left for good stays in the list, so it is missed only for what it holds. */
-  private void addFiles(ClusterNode host, HurtFiles files, List<Trouble> found) {
+  private void addFiles(ClusterNode host, Remedy comeback, HurtFiles files, List<Trouble> found) {
     String name = host.name();
     long away = files.at(host.id(), FileHealth.AWAY);
     if (away > 0) {
       found.add(
-          new Trouble(
+          Trouble.of(
               name,
               (host.alive() ? "does not answer: " : "is down: ")
                   + Counts.files(away)
                   + " cannot be read",
-              "mount there again, with the same --state-dir; if the host is lost, remove the files"
-                  + " that 'regionfs find --away' lists, then run: "
-                  + ShellWords.command("regionfs", "host", "forget", name)));
+              comeback,
+              new Remedy(
+                  "if the host is lost, remove its files; to list those of all absent hosts",
+                  deployment.command("find", "--away")),
+              new Remedy(
+                  "replace files with an empty part there by copies; to list them",
+                  deployment.command("find", "--empty-part")),
+              new Remedy("then, to forget the host", deployment.command("host", "forget", name))));
     }
     if (files.holdsDirectories(host.id())) {
       Integer seconds = files.releaseSeconds(host.id());
       found.add(
-          new Trouble(
+          Trouble.of(
               name,
               "is down: its delegated directories cannot be used"
                   + (seconds == null ? "" : " until it is back, or for " + seconds + " s more"),
-              "mount there again, with the same --state-dir; to give up its last changes now, run: "
-                  + ShellWords.command("regionfs", "meta", "release", name, "--meta", service)));
+              comeback,
+              new Remedy(
+                  "to give up its last changes now", deployment.command("meta", "release", name))));
     }
     long lost = files.at(host.id(), FileHealth.LOST);
     if (lost > 0) {
       found.add(
-          new Trouble(
+          Trouble.of(
               name,
               "has lost the bytes of " + Counts.files(lost),
-              "'regionfs find --lost' lists them: remove them, and restore them from a backup"));
+              new Remedy(
+                  "remove them, and restore them from a backup; to list them",
+                  deployment.command("find", "--lost")),
+              new Remedy(
+                  "replace files that have lost an empty part by copies; to list them",
+                  deployment.command("find", "--empty-part"))));
     }
     long degraded = files.at(host.id(), FileHealth.DEGRADED);
     if (degraded > 0) {
       found.add(
-          new Trouble(
+          Trouble.of(
               name,
               "has " + Counts.files(degraded) + " with fewer copies than asked for",
-              "stop no host until the copies are made; if the number stays, no other host has room,"
-                  + " or programs have the files open by passthrough"));
+              Remedy.of(
+                  "stop no host until the copies are made; if the number stays, no other host has room,"
+                      + " or programs have the files open by passthrough")));
     }
   }
 }

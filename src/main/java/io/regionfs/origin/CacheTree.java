@@ -66,6 +66,11 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
     var unused = metadata.changeCache(change(top).setRecord(record));
   }
 
+  /** ENOSPC, with the heap that would do, unless the service has room for so many bytes. */
+  void checkRoom(long bytes) {
+    var unused = metadata.changeCache(change(top).setNeedsHeap(bytes));
+  }
+
   /** Returns the subdirectories among the entries, by name. */
   Map<String, InodeId> change(InodeId directory, List<CacheEntry> entries) {
     Map<String, InodeId> directories = new HashMap<>();

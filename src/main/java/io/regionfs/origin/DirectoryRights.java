@@ -3,7 +3,7 @@ package io.regionfs.origin;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
-import io.regionfs.origin.OriginDirectory.Found;
+import io.regionfs.origin.OriginTree.Found;
 import io.regionfs.proto.CacheRecord;
 import java.io.IOException;
 import java.util.List;
@@ -19,12 +19,12 @@ import java.util.concurrent.ConcurrentHashMap;
 final class DirectoryRights {
   private final CacheTree tree;
   private final CacheRecord cache;
-  private final OriginDirectory origin;
+  private final OriginTree origin;
 
   /** The rights that directories get at the end, by path. */
   private final Map<String, Rights> wider = new ConcurrentHashMap<>();
 
-  DirectoryRights(CacheTree tree, CacheRecord cache, OriginDirectory origin) {
+  DirectoryRights(CacheTree tree, CacheRecord cache, OriginTree origin) {
     this.tree = tree;
     this.cache = cache;
     this.origin = origin;

@@ -22,6 +22,10 @@ final class ImportProgress {
     state.setFiles(state.getFiles() + 1).setBytes(state.getBytes() + bytes);
   }
 
+  synchronized void listed(long keys) {
+    state.setListed(keys);
+  }
+
   synchronized boolean removed(int names) {
     state.setRemoved(state.getRemoved() + names);
     return true;
@@ -50,10 +54,11 @@ final class ImportProgress {
     }
   }
 
+  /** Of an import that fails before its first change, the last remark says why. */
   synchronized void failed(String shownPath, String why) {
     state.setFailed(state.getFailed() + 1);
     if (state.getFailed() <= MOST_REMARKS) {
-      state.addRemarks(shownPath + ": " + why);
+      state.addRemarks(why.startsWith(shownPath + ": ") ? why : shownPath + ": " + why);
     }
   }
 

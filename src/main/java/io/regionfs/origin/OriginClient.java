@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -215,6 +216,24 @@ public final class OriginClient implements Origins, AutoCloseable {
   public Answer beginImport(InodeId top) {
     OriginCall.Builder call = OriginCall.newBuilder().setInode(top.value()).setRefresh(true);
     return askAny(top, top, (host, deadline) -> ask(host, top, call, deadline), COMMAND);
+  }
+
+  /** Completes when all other hosts have answered, or have failed to. */
+  CompletableFuture<Void> sendLogin(ByteString envelope, Executor threads) {
+    return CompletableFuture.allOf(
+        metadata.recentNodes().stream()
+            .filter(host -> host.isLender() && serviceOf(host.id()) == null)
+            .map(
+                host ->
+                    CompletableFuture.supplyAsync(
+                        () ->
+                            ask(
+                                host,
+                                NO_CACHE,
+                                OriginCall.newBuilder().setLogin(envelope),
+                                QUESTION),
+                        threads))
+            .toArray(CompletableFuture<?>[]::new));
   }
 
   /** How far that import is. */

@@ -4,14 +4,13 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
+import io.regionfs.origin.OriginTree.Found;
 import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
-import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
 import java.io.IOException;
@@ -28,7 +27,7 @@ import java.util.function.Predicate;
  *
  * <p>Paths are relative to the origin, and are bytes as ISO 8859-1. Any call may block for ever.
  */
-final class OriginDirectory {
+final class OriginDirectory implements OriginTree {
   private static final int O_NOCTTY = 0400;
   private static final int STEP = FilesAt.O_PATH | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
 
@@ -51,30 +50,6 @@ final class OriginDirectory {
     this.guarded = cache.getGuarded();
     this.filesystems = filesystems;
     this.modes = new OriginModes(filesystems);
-  }
-
-  /**
-   * What a name is.
-   *
-   * @param rights in the cache; they permit nobody more than the origin does
-   * @param target of a symbolic link; else empty
-   * @param restricted whether a server or a directory above the origin has narrowed the rights
-   */
-  record Found(FileStat stat, Rights rights, String target, boolean restricted) {
-    Found with(Rights other) {
-      return new Found(stat, other, target, restricted);
-    }
-
-    CacheEntry.Builder entry(String name, FileType type) {
-      return CacheEntry.newBuilder()
-          .setName(CacheTree.bytes(name))
-          .setType(Messages.type(type))
-          .setMode(rights.mode())
-          .setUid(rights.uid())
-          .setGid(rights.gid())
-          .setMtime(Messages.time(stat.modified()))
-          .setCtime(Messages.time(stat.changed()));
-    }
   }
 
   @FunctionalInterface
@@ -109,14 +84,14 @@ final class OriginDirectory {
     return failure instanceof SystemCallException call && call.errno() == errno.code();
   }
 
-  /** The path from this host's root. */
-  String absolute(String path) {
+  @Override
+  public String absolute(String path) {
     return "/" + String.join("/", names(top + "/" + path));
   }
 
-  /** The same for messages. */
-  String shown(String path) {
-    return NativeText.shown(absolute(path));
+  @Override
+  public boolean hasChangeTimes() {
+    return true;
   }
 
   /** The origin itself. Fails unless the user may list it. */
@@ -125,33 +100,31 @@ final class OriginDirectory {
   }
 
   /** One directory as it is now. The rights to the origin itself include those on the way to it. */
-  Found directory(String path) throws IOException {
+  @Override
+  public Found directory(String path) throws IOException {
     Found found = in(path, directory -> find(directory, ".", true));
     if (!path.isEmpty() || !guarded) {
       return found;
     }
-    Rights rights = found.rights;
+    Rights rights = found.rights();
     List<String> way = names(top);
     for (int depth = way.size() - 1; depth >= 0; depth--) {
       Found above = in(way.subList(0, depth), directory -> find(directory, ".", true));
-      rights = rights.within(above.rights.below(), reader.uid());
+      rights = rights.within(above.rights().below(), reader.uid());
     }
-    boolean restricted = found.restricted || !rights.admitsSameAs(found.rights);
-    return new Found(found.stat, rights, "", restricted);
+    boolean restricted = found.restricted() || !rights.admitsSameAs(found.rights());
+    return new Found(found.stat(), rights, "", restricted);
   }
 
-  List<String> list(String path) throws IOException {
+  @Override
+  public List<String> list(String path) throws IOException {
     return in(path, directory -> use(open(directory, "."), FilesAt::list)).stream()
         .map(FilesAt.Entry::name)
         .toList();
   }
 
-  /**
-   * Leaves out the names that are gone.
-   *
-   * @param fresh the names for which a network filesystem must not answer from its own cache
-   */
-  Map<String, Found> find(String path, List<String> names, Predicate<String> fresh)
+  @Override
+  public Map<String, Found> find(String path, List<String> names, Predicate<String> fresh)
       throws IOException {
     return in(
         path,

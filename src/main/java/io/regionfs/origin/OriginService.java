@@ -11,6 +11,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
+import io.regionfs.proto.BucketRecord;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.CacheLimit;
 import io.regionfs.proto.CacheRecord;
@@ -60,6 +61,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   private final OriginIdentity identity;
   private final Function<InodeId, CacheCounts> counts;
   private final BiFunction<Attributes, OriginRead, ByteString> replicas;
+  private final Buckets buckets;
   private final Samples samples = new Samples();
   private final Map<InodeId, LocalOrigin> origins = new ConcurrentHashMap<>();
 
@@ -68,6 +70,16 @@ public final class OriginService implements RpcHandler, AutoCloseable {
 
   /** As many as threads of programs and commands wait. */
   private final Workers forPrograms;
+
+  /**
+   * The caches of buckets. The client library has this class, but not the S3 client behind this.
+   */
+  public interface Buckets {
+    Origin originOf(InodeId top, CacheRecord cache);
+
+    /** Takes the keys that another host has sent. */
+    void onLogin(ByteString envelope);
+  }
 
   /**
    * @param cached the node's own client
@@ -83,7 +95,9 @@ public final class OriginService implements RpcHandler, AutoCloseable {
       MetadataClient changes,
       long nodeKey,
       Function<InodeId, CacheCounts> counts,
-      BiFunction<Attributes, OriginRead, ByteString> replicas) {
+      BiFunction<Attributes, OriginRead, ByteString> replicas,
+      Buckets buckets) {
+    this.buckets = buckets;
     this.environment = environment;
     this.lookups = new Workers(environment, "origin-call", LOOKUP_THREADS);
     this.forPrograms = new Workers(environment, "origin-program", Integer.MAX_VALUE);
@@ -106,10 +120,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     if (!path.isAbsolute() || !path.normalize().equals(path)) {
       throw new FsException(Errno.EINVAL, "the origin needs an absolute path without '..'");
     }
-    CacheRecord.Builder cache = CacheRecord.newBuilder().setOrigin(origin).setHost(self.value());
-    cache.getReaderBuilder().setUid(reader.uid()).setGid(reader.gid()).setComplete(true);
-    cache.getReaderBuilder().addAllGroups(reader.groups());
-    cache.setGuarded(guarded).setLimit(limitOf(directory));
+    CacheRecord.Builder cache = newRecord(directory, origin, reader).setGuarded(guarded);
     CompletableFuture<OriginMount> mount =
         CompletableFuture.supplyAsync(() -> mountOf(cache.build()), forPrograms);
     try {
@@ -123,6 +134,20 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "the node is being unmounted", e);
     }
+  }
+
+  /** The same for a bucket. If it is guarded, only the reader may use the cache. */
+  public void add(
+      InodeId directory, String origin, Credentials reader, boolean guarded, BucketRecord bucket) {
+    new CacheTree(changes, directory)
+        .begin(newRecord(directory, origin, reader).setGuarded(guarded).setBucket(bucket).build());
+  }
+
+  private CacheRecord.Builder newRecord(InodeId directory, String origin, Credentials reader) {
+    CacheRecord.Builder cache = CacheRecord.newBuilder().setOrigin(origin).setHost(self.value());
+    cache.getReaderBuilder().setUid(reader.uid()).setGid(reader.gid()).setComplete(true);
+    cache.getReaderBuilder().addAllGroups(reader.groups());
+    return cache.setLimit(limitOf(directory));
   }
 
   private OriginMount mountOf(CacheRecord cache) {
@@ -189,6 +214,10 @@ public final class OriginService implements RpcHandler, AutoCloseable {
               samples.offer(inode, call.getSample())
                   ? Reply.getDefaultInstance()
                   : Refusal.of(Errno.ESTALE, "another version was read first"));
+      case LOGIN -> {
+        buckets.onLogin(call.getLogin());
+        yield CompletableFuture.completedFuture(Reply.getDefaultInstance());
+      }
       case CALL_NOT_SET -> throw new FsException(Errno.EINVAL, "unknown call about an origin");
     };
   }
@@ -279,7 +308,14 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   /** The threads of a cache end when they are idle, so a removed cache leaves next to nothing. */
   private LocalOrigin originOf(InodeId top) {
     return origins.computeIfAbsent(
-        top, key -> new LocalOrigin(environment, new CacheTree(changes, top), identity, samples));
+        top,
+        key -> {
+          Origin directory = new DirectoryOrigin(environment, identity, samples);
+          return new LocalOrigin(
+              environment,
+              new CacheTree(changes, top),
+              cache -> cache.hasBucket() ? buckets.originOf(top, cache) : directory);
+        });
   }
 
   @Override

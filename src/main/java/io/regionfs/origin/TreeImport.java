@@ -7,7 +7,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.origin.OriginDirectory.Found;
+import io.regionfs.origin.OriginTree.Found;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.NativeText;
@@ -57,7 +57,7 @@ final class TreeImport {
   private final Instant began;
   private final CacheTree tree;
   private final CacheRecord cache;
-  private final OriginDirectory origin;
+  private final OriginTree origin;
   private final Executor threads;
   private final AtomicInteger steps = new AtomicInteger();
   private final CompletableFuture<Void> walked = new CompletableFuture<>();
@@ -75,12 +75,17 @@ final class TreeImport {
   /** The service has refused a change, so further ones are not tried. */
   private volatile boolean stopped;
 
-  TreeImport(Environment environment, CacheTree tree, CacheRecord cache, Executor threads) {
+  TreeImport(
+      Environment environment,
+      CacheTree tree,
+      CacheRecord cache,
+      OriginTree origin,
+      Executor threads) {
     this.environment = environment;
     this.began = environment.timeOfDay();
     this.tree = tree;
     this.cache = cache;
-    this.origin = new OriginDirectory(cache);
+    this.origin = origin;
     this.directories = new DirectoryRights(tree, cache, origin);
     this.threads = threads;
   }
@@ -90,16 +95,17 @@ final class TreeImport {
     void run() throws IOException, InterruptedException;
   }
 
-  CacheImport state() {
+  private CacheImport state() {
     return progress.state();
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // finish() notes its own failure
-  void start() {
+  ImportProgress start() {
     walked.thenRun(this::finish);
     later(
         "",
         () -> {
+          origin.load(progress, tree::checkRoom);
           Attributes present = tree.lookup("");
           Found top = directories.narrowed("", noted("", directories.examine("")), present);
           if (differs(present, top)) {
@@ -107,6 +113,7 @@ final class TreeImport {
           }
           importDirectory(tree.top(), "");
         });
+    return progress;
   }
 
   private void later(String path, Step step) {
@@ -183,7 +190,7 @@ final class TreeImport {
           found.values().stream()
               .map(one -> pauseAfter(one.stat(), examined))
               .reduce(Duration.ZERO, (one, other) -> one.compareTo(other) > 0 ? one : other);
-      if (pause.isZero()) {
+      if (pause.isZero() || !origin.hasChangeTimes()) {
         return found;
       }
       environment.sleep(pause);
@@ -281,6 +288,7 @@ final class TreeImport {
   /** Whether a directory above it may have been closed since this import has examined it. */
   private boolean mayBeNewerThanItsDirectories(Batch batch, CacheEntry change) {
     return change.getTypeValue() != 0
+        && origin.hasChangeTimes()
         && (batch.outdated || Messages.instant(change.getCtime()).isAfter(began.minus(CLOCK_SKEW)));
   }
 
@@ -348,6 +356,7 @@ final class TreeImport {
     if (!old.inode().equals(file)) {
       return;
     }
+    origin.load(path);
     Map<String, Found> found = new HashMap<>();
     try {
       found.putAll(find(parent, List.of(name), Map.of(name, old)));

@@ -24,6 +24,13 @@ record Version(long size, long mtime, long ctime) {
     return Messages.nanos(Messages.time(time));
   }
 
+  /** For an origin that has nothing but a type and a version. */
+  FileStat asStat(int type) {
+    Instant modified = Instant.ofEpochSecond(0, mtime);
+    return new FileStat(
+        type, 0, 0, size, size, 1, 0, 0, 0, 0, modified, modified, Instant.ofEpochSecond(0, ctime));
+  }
+
   boolean isOf(FileStat stat) {
     return stat.isFile() && equals(of(stat));
   }

@@ -1,5 +1,6 @@
 /**
- * Caches of other directories, their <i>origins</i>: imports their trees, and reads their files.
+ * Caches of other directories and of buckets, their <i>origins</i>: imports their trees, and reads
+ * their files.
  *
  * <p>Invariant: bytes leave this package only if the origin had the inode's version after they were
  * read. Every system call on an origin is made by {@link io.regionfs.origin.OriginDirectory}, with

@@ -13,8 +13,8 @@ import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /**
- * Chooses among the hosts that lend memory. The figures of the hosts may be a second old, so a
- * chosen host can still answer ENOSPC. Immutable.
+ * Chooses among the hosts that lend memory. Others may take the memory first, so a chosen host can
+ * still answer ENOSPC. Immutable.
  */
 public final class Placer {
   /**
@@ -57,13 +57,10 @@ public final class Placer {
         .toList();
   }
 
-  /**
-   * The hosts that can take a further backup of a part, the emptiest first. A part that has filled
-   * its hosts may use the last sixteenth, or no host of their size could ever replace one of them.
-   */
+  /** The hosts that can take a further backup of a part, the emptiest first. */
   public List<NodeId> forRepair(long bytes) {
     return hosts.stream()
-        .filter(node -> node.hasRoomFor(bytes) || node.isJustLargeEnoughFor(bytes))
+        .filter(node -> node.hasRoomForBackup(bytes))
         .map(ClusterNode::id)
         .toList();
   }

@@ -15,8 +15,10 @@ import org.slf4j.LoggerFactory;
  * @param bits one bit for each capability, by its number
  */
 public record Capabilities(long bits) {
+  public static final int DAC_READ_SEARCH = 2;
   public static final int FSETID = 4;
   public static final int IPC_LOCK = 14;
+  public static final int SYS_PTRACE = 19;
   public static final int SYS_ADMIN = 21;
 
   private static final Logger LOG = LoggerFactory.getLogger(Capabilities.class);

@@ -1,13 +1,20 @@
 package io.regionfs.posix;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.io.File;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.function.LongSupplier;
 
 /** The file descriptors of this process. Source: getrlimit(2), RLIMIT_NOFILE. */
 public final class Descriptors {
   private static final long SYS_PRLIMIT64 = Architecture.choose(302, 261);
   private static final int RLIMIT_NOFILE = 7;
   private static final long SYS_DUP3 = Architecture.choose(292, 24);
+  private static final long SYS_MEMFD_CREATE = Architecture.choose(319, 279);
+  private static final long MFD_CLOEXEC = 1;
   private static final long SYS_CLOSE_RANGE = 436;
   private static final long SYS_PIDFD_OPEN = 434;
   private static final long SYS_PIDFD_GETFD = 438;
@@ -17,11 +24,17 @@ public final class Descriptors {
   private static final int FD_CLOEXEC = 1;
   private static final int F_DUPFD_CLOEXEC = 1030;
   private static final int STDIN = 0;
+  private static final int STDERR = 2;
 
   /** The first descriptor after stdin, stdout and stderr. */
   private static final int FIRST_OWN = 3;
 
   private Descriptors() {}
+
+  /** Returns another descriptor of the open file, which the caller closes, or a negative number. */
+  public static int tryDuplicate(int descriptor) {
+    return LibC.INSTANCE.fcntl(descriptor, F_DUPFD_CLOEXEC, FIRST_OWN);
+  }
 
   /** All descriptors are below this number. Another process may change it at any time. */
   public static long limit() {
@@ -66,6 +79,44 @@ public final class Descriptors {
     }
   }
 
+  /**
+   * Makes a native call that explains its failure only on stderr, and returns its result.
+   *
+   * @param said gets what this process and its new children wrote meanwhile. Stderr gets it
+   *     afterwards
+   */
+  public static synchronized long copyingStderr(LongSupplier call, StringBuilder said)
+      throws IOException {
+    int file = memoryFile();
+    try {
+      int saved = duplicate(STDERR);
+      long result;
+      try {
+        move(file, STDERR);
+        result = call.getAsLong();
+      } finally {
+        move(saved, STDERR);
+        LibC.INSTANCE.close(saved);
+      }
+      byte[] written = Files.readAllBytes(Path.of("/proc/self/fd/" + file));
+      System.err.writeBytes(written);
+      said.append(new String(written, StandardCharsets.UTF_8));
+      return result;
+    } finally {
+      LibC.INSTANCE.close(file);
+    }
+  }
+
+  private static int memoryFile() throws IOException {
+    long name = Memory.allocateText("regionfs");
+    try {
+      return (int)
+          FilesAt.checked(LibC.INSTANCE.syscall(SYS_MEMFD_CREATE, name, MFD_CLOEXEC, 0, 0, 0, 0));
+    } finally {
+      Memory.free(name);
+    }
+  }
+
   /** Returns another descriptor of stdin, and leaves /dev/null in its place. */
   public static int takeStdin() throws IOException {
     int taken = duplicate(STDIN);
@@ -87,7 +138,7 @@ public final class Descriptors {
   }
 
   private static int duplicate(int descriptor) throws IOException {
-    int copy = LibC.INSTANCE.fcntl(descriptor, F_DUPFD_CLOEXEC, FIRST_OWN);
+    int copy = tryDuplicate(descriptor);
     if (copy < 0) {
       throw new IOException(
           "cannot duplicate descriptor " + descriptor + ": errno " + LibC.errno());
@@ -114,12 +165,17 @@ public final class Descriptors {
   /**
    * Gives the calling thread a table of descriptors of its own, with only this one, stdin, stdout
    * and stderr. The thread can neither load a class nor log afterwards. Needs Linux 5.9.
+   *
+   * @return false if the thread still shares the table
    */
-  public static void isolateThread(int kept) {
+  @CanIgnoreReturnValue
+  public static boolean isolateThread(int kept) {
     LibC c = LibC.INSTANCE;
-    if (c.syscall(SYS_CLOSE_RANGE, kept + 1L, LAST, CLOSE_RANGE_UNSHARE, 0, 0, 0) == 0
-        && kept > FIRST_OWN) {
+    boolean isolated =
+        c.syscall(SYS_CLOSE_RANGE, kept + 1L, LAST, CLOSE_RANGE_UNSHARE, 0, 0, 0) == 0;
+    if (isolated && kept > FIRST_OWN) {
       c.syscall(SYS_CLOSE_RANGE, FIRST_OWN, kept - 1L, 0, 0, 0, 0);
     }
+    return isolated;
   }
 }

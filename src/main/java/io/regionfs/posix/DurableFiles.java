@@ -49,7 +49,7 @@ public final class DurableFiles {
   }
 
   /** Syncs the names in a directory. */
-  private static void sync(Path directory) throws IOException {
+  public static void sync(Path directory) throws IOException {
     try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
       channel.force(true);
     }

@@ -49,7 +49,8 @@ public final class FilesAt {
   private static final int ENTRY_TYPE = 18;
   private static final int ENTRY_NAME = 19;
 
-  private static final Calls CALLS = LibraryLoader.create(Calls.class).failImmediately().load("c");
+  private static final Calls CALLS =
+      LibraryLoader.create(Calls.class).failImmediately().load(LibC.LIBRARY);
 
   private FilesAt() {}
 

@@ -1,5 +1,8 @@
 package io.regionfs.posix;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -7,6 +10,19 @@ import java.util.regex.Pattern;
 /** The first two numbers of a release of Linux. */
 public record KernelRelease(int major, int minor) {
   private static final Pattern NUMBERS = Pattern.compile("(\\d{1,4})\\.(\\d{1,4})");
+
+  /**
+   * The running kernel's.
+   *
+   * @param root the directory to use as / (tests have their own)
+   */
+  public static Optional<KernelRelease> of(Path root) {
+    try {
+      return parse(Files.readString(root.resolve("proc/sys/kernel/osrelease")));
+    } catch (IOException e) {
+      return parse(System.getProperty("os.version", "")); // a sandbox may hide /proc/sys
+    }
+  }
 
   /**
    * @param release such as 6.1.0-13-amd64
@@ -18,6 +34,11 @@ public record KernelRelease(int major, int minor) {
             new KernelRelease(
                 Integer.parseInt(numbers.group(1)), Integer.parseInt(numbers.group(2))))
         : Optional.empty();
+  }
+
+  @Override
+  public String toString() {
+    return major + "." + minor;
   }
 
   public boolean isAtLeast(int otherMajor, int otherMinor) {

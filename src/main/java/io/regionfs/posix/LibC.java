@@ -12,7 +12,10 @@ import org.jspecify.annotations.Nullable;
  */
 @SuppressWarnings("checkstyle:MethodName")
 public interface LibC {
-  LibC INSTANCE = LibraryLoader.create(LibC.class).failImmediately().load("c");
+  /** With "c", jnr-ffi searches directories, and may find another library than the JVM's. */
+  String LIBRARY = "libc.so.6";
+
+  LibC INSTANCE = LibraryLoader.create(LibC.class).failImmediately().load(LIBRARY);
   Runtime RUNTIME = Runtime.getRuntime(INSTANCE);
 
   int O_RDONLY = 0;
@@ -140,7 +143,9 @@ public interface LibC {
 
   long getxattr(long path, long name, long value, long bytes);
 
-  int gettid();
+  default int gettid() {
+    return (int) syscall(Architecture.choose(186, 178), 0, 0, 0, 0, 0, 0); // not in glibc 2.28
+  }
 
   int getuid();
 

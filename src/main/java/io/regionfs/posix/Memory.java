@@ -45,7 +45,7 @@ public final class Memory {
   }
 
   /** The size of the kernel's memory pages. */
-  static int pageBytes() {
+  public static int pageBytes() {
     return UNSAFE.pageSize();
   }
 

@@ -38,7 +38,7 @@ public final class ProcessWatch implements AutoCloseable {
 
   private record Watched(int pid, long start, int descriptor, Runnable ended) {
     boolean isRunning() {
-      return Processes.isRunning(pid, start);
+      return Inspections.BRIEF.isRunning(pid, start);
     }
   }
 

@@ -42,6 +42,16 @@ public final class Processes {
     return start != 0 && startOf(pid) == start;
   }
 
+  /** Whether a thread of this process is in a wait that no signal ends, as for a locked page. */
+  public static boolean isOwnThreadBlocked(int thread) {
+    try {
+      String stat = read("self/task/" + thread, "stat");
+      return stat.startsWith("D", stat.lastIndexOf(')') + 2);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
   /** The process of a thread; 0 if there is none. */
   public static int processOf(int thread) {
     return status(Integer.toString(thread), "Tgid:").orElse(0);

@@ -1,7 +1,7 @@
 package io.regionfs.posix;
 
 /**
- * Looks through the shared mappings of another process, which takes a few microseconds.
+ * Looks through the shared mappings of another process.
  *
  * <p>Source: PROCMAP_QUERY in linux/fs.h, from Linux 6.11.
  */
@@ -29,6 +29,11 @@ public final class SharedMappings {
    * the thread has ended or may not be examined, and on older kernels.
    */
   public static boolean mayInclude(int thread, int major, int minor, long inode) {
+    return !HostFeatures.ofThisProcess().has(HostFeature.MAPS_QUERY)
+        || Inspections.BRIEF.of(thread, () -> search(thread, major, minor, inode), true);
+  }
+
+  private static boolean search(int thread, int major, int minor, long inode) {
     int maps = LibC.INSTANCE.open("/proc/" + thread + "/maps", LibC.O_RDONLY | LibC.O_CLOEXEC, 0);
     if (maps < 0) {
       return true;

@@ -8,12 +8,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What Java cannot do to its own process: end or replace it without the JVM's shutdown, and adopt
- * orphans. Source: exit_group(2), execve(2), prctl(2), wait4(2).
+ * What Java cannot do to its own process: end or replace it without the JVM's shutdown, change its
+ * directory, and adopt orphans. Source: exit_group(2), execve(2), prctl(2), wait4(2).
  */
 public final class ThisProcess {
   private static final long EXIT_GROUP = Architecture.choose(231, 94);
   private static final long EXECVE = Architecture.choose(59, 221);
+  private static final long CHDIR = Architecture.choose(80, 49);
   private static final long PRCTL = Architecture.choose(157, 167);
   private static final long WAIT4 = Architecture.choose(61, 260);
   private static final long PR_SET_CHILD_SUBREAPER = 36;
@@ -25,6 +26,18 @@ public final class ThisProcess {
   /** Unlike {@link Runtime#halt}, this does not wait for threads that are in system calls. */
   public static void exitAtOnce(int code) {
     LibC.INSTANCE.syscall(EXIT_GROUP, code, 0, 0, 0, 0, 0);
+  }
+
+  /**
+   * Changes to the root directory if this process was started in that mount, which it would keep
+   * busy. Relative paths then need {@link Path#toAbsolutePath}.
+   */
+  public static void leave(Path mountPoint) {
+    if (Path.of("").toAbsolutePath().startsWith(mountPoint)) {
+      long root = Memory.allocateText("/");
+      LibC.INSTANCE.syscall(CHDIR, root, 0, 0, 0, 0, 0);
+      Memory.free(root);
+    }
   }
 
   /** Whether descendants whose parents end become children of this process, instead of init. */

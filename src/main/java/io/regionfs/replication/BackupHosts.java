@@ -1,5 +1,6 @@
 package io.regionfs.replication;
 
+import io.regionfs.data.HostSurvey;
 import io.regionfs.data.IdleBuffers;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.TransferBuffer;
@@ -38,6 +39,7 @@ final class BackupHosts implements AutoCloseable {
   private final Environment environment;
   private final RemoteRegions others;
   private final FileHomes homes;
+  private final HostSurvey survey;
   private final Supplier<AppendLog> appends;
   private final BackgroundWork drops;
   private final Runnable onIncomplete;
@@ -73,6 +75,7 @@ final class BackupHosts implements AutoCloseable {
     this.onChanging = onChanging;
     this.appends = memory::appends;
     this.others = others;
+    this.survey = others.newSurvey();
     this.homes = homes;
     this.buffers = new IdleBuffers(() -> others.newBuffer(BUFFER_BYTES), MOST_IDLE_BUFFERS);
   }
@@ -83,6 +86,10 @@ final class BackupHosts implements AutoCloseable {
 
   FileHomes homes() {
     return homes;
+  }
+
+  HostSurvey survey() {
+    return survey;
   }
 
   LayoutSteps steps() {

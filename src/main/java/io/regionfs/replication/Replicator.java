@@ -189,7 +189,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     keepLater(inode, number);
     if (number <= 1 || isSmall(inode)) {
       try {
-        complete(inode);
+        complete(inode, true);
       } catch (FsException e) {
         if (e.errno() != Errno.EAGAIN && e.errno() != Errno.ENXIO) { // the chosen host is away
           throw e;
@@ -259,7 +259,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   }
 
   private void completeOrNote(InodeId inode) {
-    logged(() -> complete(inode));
+    logged(() -> complete(inode, false));
     PrimaryReplica primary = primaryOf(inode);
     long filled = primary == null ? 0 : primary.backups().stream().filter(Backup::isFilled).count();
     if (hosts.incomplete().contains(inode) && filled < wanted(inode) - 1) {
@@ -320,7 +320,10 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     return new PendingResyncs(regions, bytes);
   }
 
-  private void complete(InodeId inode) {
+  /**
+   * @param awaited as in {@link Resync#complete}
+   */
+  private void complete(InodeId inode, boolean awaited) {
     LentRegion region = memory.findOrNull(inode);
     Integer number = wanted.get(inode);
     if (region == null || number == null) {
@@ -340,7 +343,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     PrimaryReplica primary = begun(inode, region, number);
     if (primary != null) {
       primary.want(number);
-      if (primary.resync().complete()) {
+      if (primary.resync().complete(awaited)) {
         hosts.incomplete().remove(inode);
         lacking.remove(inode);
         if (!primary.isComplete()
@@ -424,7 +427,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     if (primary != null) {
       primary.resync().endMove();
       if (primary.isOnlyMoving()) {
-        complete(inode);
+        complete(inode, false);
       } else {
         primary.inOrder(primary.resync()::endSurplus);
       }
@@ -466,6 +469,11 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   /** Runs the {@link RegionRecovery}. To be called once, before the regions are used. */
   public void recover() {
     recovery.run();
+  }
+
+  /** Runs a short task when the hosts of all backups that have ended so far were told of it. */
+  public void afterDrops(Runnable task) {
+    hosts.later(() -> hosts.later(task)); // a removed region queues its drops from the same queue
   }
 
   @Override

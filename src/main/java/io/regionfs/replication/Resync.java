@@ -17,9 +17,13 @@ import io.regionfs.store.LentRegion;
 import io.regionfs.store.Pages;
 import io.regionfs.store.Wanted;
 import io.regionfs.threads.Environment;
+import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,11 +64,13 @@ final class Resync {
    * Makes the backups that are missing, and ends those that are too many. Others go on changing the
    * region meanwhile.
    *
+   * @param awaited whether a program waits for the backups. If not, this is repeated several times
+   *     a second, and asks no host while all report that they are full
    * @return false if this has to be tried again later, for example because no host has room
    */
-  boolean complete() {
+  boolean complete(boolean awaited) {
     while (primary.isInUse() && !primary.isComplete()) {
-      Backup backup = isMoving() ? null : beginOrEnd();
+      Backup backup = isMoving() ? null : beginOrEnd(awaited);
       if (backup == null) {
         long bytes = region.slot().allocatedBytes();
         if (bytes > 0 && !isMoving() && !primary.isComplete()) {
@@ -91,14 +97,14 @@ final class Resync {
   }
 
   /** Returns a backup that has to be filled, or null if there is none. */
-  private @Nullable Backup beginOrEnd() {
+  private @Nullable Backup beginOrEnd(boolean awaited) {
     return primary.inOrder(
         () -> {
           giveUpEnded();
           endSurplus();
           Backup backup = unfilled();
           return backup == null && primary.backups().size() < primary.wanted() - 1
-              ? begin()
+              ? begin(awaited)
               : backup;
         });
   }
@@ -124,13 +130,19 @@ final class Resync {
         .orElse(null);
   }
 
-  private @Nullable Backup begin() {
+  private @Nullable Backup begin(boolean awaited) {
     Layout layout = hosts.homes().attributes(inode).layout();
-    Placer placer =
-        Placer.among(hosts.homes().recentNodes())
-            .except(layout.hosts())
-            .except(primary.backups().stream().map(Backup::host).toList());
-    for (NodeId host : placer.forRepair(region.slot().allocatedBytes())) {
+    Set<NodeId> taken = new HashSet<>(layout.hosts());
+    primary.backups().forEach(backup -> taken.add(backup.host()));
+    long bytes = region.slot().allocatedBytes();
+    while (awaited
+        || !Placer.among(hosts.survey().hints()).except(taken).forRepair(bytes).isEmpty()) {
+      List<NodeId> found = findHosts(1, taken, node -> node.hasRoomForBackup(bytes));
+      if (found.isEmpty()) {
+        break;
+      }
+      NodeId host = found.get(0);
+      taken.add(host);
       try {
         return primary.add(host, layout);
       } catch (FsException e) {
@@ -147,6 +159,19 @@ final class Resync {
     return null;
   }
 
+  /** Empty if that needs a host which is silent for longer than writers wait for a backup. */
+  private List<NodeId> findHosts(int count, Collection<NodeId> taken, Predicate<ClusterNode> fits) {
+    try {
+      return hosts.survey().find(count, node -> !taken.contains(node.id()), fits);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ETIMEDOUT) {
+        throw e;
+      }
+      LOG.debug("region {} finds no further host now: {}", inode, e.getMessage());
+      return List.of();
+    }
+  }
+
   /**
    * Whether the file keeps all its replicas only by going on in a further part, after a backup had
    * no room for a change that ends here. Otherwise that backup is given up, and another host gets
@@ -155,13 +180,14 @@ final class Resync {
   boolean needsFurtherPart(long end) {
     Layout layout = hosts.homes().attributes(inode).layout();
     List<ClusterNode> nodes = hosts.homes().recentNodes();
-    Placer others = Placer.among(nodes).except(layout.hosts());
+    long bytes = region.slot().allocatedBytes();
     return hosts.steps().isPrimaryIn(layout)
         && hosts.steps().ownPart(layout).start() == layout.lastStart()
         && region.nextData(Pages.up(end)) < 0
         && nodes.stream().allMatch(ClusterNode::knowsLayouts)
-        && others.emptiest(1, region.slot().allocatedBytes()).isEmpty()
-        && others.emptiest(layout.wanted(), 0).size() == layout.wanted();
+        && findHosts(layout.wanted(), layout.hosts(), node -> node.hasRoomFor(0)).size()
+            == layout.wanted()
+        && findHosts(1, layout.hosts(), node -> node.hasRoomFor(bytes)).isEmpty();
   }
 
   /** Returns false if the backup was given up. */

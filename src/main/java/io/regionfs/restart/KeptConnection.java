@@ -41,6 +41,11 @@ public final class KeptConnection implements AutoCloseable {
     return keeper(note).isPresent();
   }
 
+  /** Whether a watchdog or a supervisor keeps the mount alive, even if no node serves it. */
+  public static boolean outlivesNode(Path note) {
+    return WatchdogNote.read(note).isHeld() || exists(note);
+  }
+
   private static Optional<Keeper> keeper(Path note) {
     return Stream.of(false, true).flatMap(role -> read(file(note, role)).stream()).findFirst();
   }

@@ -20,7 +20,7 @@ public final class MountRecords implements AutoCloseable {
   private static final String FILE = "mount";
   private static final String APPENDS = "appends";
   private static final int RESENDS = 1;
-  private static final int DROPS_NAMES = 2;
+  private static final int AWAITS_WRITEBACK = 2;
   private static final int SPINS = 4;
 
   private final Environment environment;
@@ -46,11 +46,12 @@ public final class MountRecords implements AutoCloseable {
    * @param device of the mount, major:minor
    * @param flags that the answer to INIT had
    * @param resends whether the kernel can send unanswered requests again
-   * @param dropsNames whether the kernel drops cached names reliably
+   * @param awaitsWriteback whether the kernel waits for a page's WRITE requests before it drops the
+   *     page
    * @param spins whether the device is polled, and so does not block
    */
   public record Connection(
-      String device, long flags, boolean resends, boolean dropsNames, boolean spins) {}
+      String device, long flags, boolean resends, boolean awaitsWriteback, boolean spins) {}
 
   /** How often another process has taken over: by {@code regionfs restart}, and after a crash. */
   public record Restarts(long planned, long crashes) {}
@@ -180,7 +181,7 @@ public final class MountRecords implements AutoCloseable {
     table.set(
         Header.ABILITIES,
         (connection.resends ? RESENDS : 0)
-            | (connection.dropsNames ? DROPS_NAMES : 0)
+            | (connection.awaitsWriteback ? AWAITS_WRITEBACK : 0)
             | (connection.spins ? SPINS : 0));
   }
 
@@ -190,7 +191,7 @@ public final class MountRecords implements AutoCloseable {
         table.get(Header.DEVICE_MAJOR) + ":" + table.get(Header.DEVICE_MINOR),
         table.get(Header.INIT_FLAGS),
         (abilities & RESENDS) != 0,
-        (abilities & DROPS_NAMES) != 0,
+        (abilities & AWAITS_WRITEBACK) != 0,
         (abilities & SPINS) != 0);
   }
 

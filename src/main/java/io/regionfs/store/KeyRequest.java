@@ -18,6 +18,10 @@ public record KeyRequest(
     return neededFrom < neededTo;
   }
 
+  KeyRequest extendedTo(long end) {
+    return new KeyRequest(from, Math.max(to, end), wanted, neededFrom, neededTo, loan);
+  }
+
   KeyRequest endingBy(long end) {
     return new KeyRequest(
         from, Math.min(to, end), wanted, neededFrom, Math.min(neededTo, end), loan);

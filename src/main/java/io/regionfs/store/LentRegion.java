@@ -487,14 +487,19 @@ public final class LentRegion {
 
   /** Exposes the memory in a range. For a writer, the whole range gets memory first. */
   public Exposed expose(KeyRequest ask) {
-    return lentSlot.withAllowance(() -> tryExpose(ask));
+    return expose(ask, new ExtentSet());
+  }
+
+  /** The same, and also for ranges behind it that the writer will need, if memory is to spare. */
+  public Exposed expose(KeyRequest ask, ExtentSet ahead) {
+    return lentSlot.withAllowance(() -> tryExpose(ask, ahead));
   }
 
   public void endLoan(Exposed exposed) {
     host.exposures().endLoan(exposed.loan);
   }
 
-  private Exposed tryExpose(KeyRequest ask) {
+  private Exposed tryExpose(KeyRequest ask, ExtentSet ahead) {
     long offset = ask.from();
     long end = ask.to();
     Wanted wanted = ask.wanted();
@@ -515,8 +520,9 @@ public final class LentRegion {
         limit = direct.prepare(offset, end, wanted.writes());
       } else if (wanted.writes()) {
         memory.allocate(offset, end);
+        end = memory.tryAllocateAhead(ahead) ? ahead.end() : end;
       }
-      return new KeyGrant(memory, slot, host.exposures(), ask, limit).answer(grows);
+      return new KeyGrant(memory, slot, host.exposures(), ask.extendedTo(end), limit).answer(grows);
     } finally {
       lock.unlockExclusive();
     }

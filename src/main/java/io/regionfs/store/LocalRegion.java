@@ -8,6 +8,7 @@ import io.regionfs.data.Extension;
 import io.regionfs.data.MappedBuffer;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.PageRuns;
+import io.regionfs.data.PartWrite;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
@@ -297,7 +298,11 @@ public final class LocalRegion implements Region {
     }
 
     @Override
-    public void fill(long offset, TransferBuffer source, int position, int length) {
+    public void fill(PartWrite write) {
+      write.oneByOne(this::fill);
+    }
+
+    private void fill(long offset, TransferBuffer source, int position, int length) {
       allocating(() -> region.fill(offset, length, from(source, position, length)));
       counts.written(length);
     }

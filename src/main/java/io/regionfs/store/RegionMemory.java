@@ -258,13 +258,36 @@ final class RegionMemory {
    * @throws AllowanceNeeded if a quota may limit the region; nothing has changed then, too
    */
   void allocate(long offset, long end) {
-    allocate(
-        offset,
-        end,
-        gaps -> {
-          extendFile(Pages.up(end));
-          reserve(gaps);
-        });
+    allocate(gapsIn(offset, end), this::reserve);
+  }
+
+  /**
+   * As {@link #allocate}, for all ranges or none. Under a quota it is none, because the file's
+   * other parts may need the room. So it is on a host that is nearly full, for other files.
+   */
+  boolean tryAllocateAhead(ExtentSet ranges) {
+    long free = host.budget().limitBytes() - host.budget().usedBytes();
+    if (ranges.bytes() == 0
+        || ranges.bytes() > free / 4
+        || !host.allowances().allows(inode, Long.MAX_VALUE)) {
+      return false;
+    }
+    ExtentSet gaps = new ExtentSet();
+    ranges.forEach(
+        0, Long.MAX_VALUE, (from, to) -> gapsIn(from, to).forEach(0, Long.MAX_VALUE, gaps::add));
+    try {
+      allocate(gaps, this::reserve);
+      return true;
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOSPC) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  private ExtentSet gapsIn(long offset, long end) {
+    return extents.gaps(Pages.down(offset), Pages.up(end));
   }
 
   /**
@@ -272,8 +295,7 @@ final class RegionMemory {
    */
   void create(long address, int length) {
     allocate(
-        0,
-        length,
+        gapsIn(0, length),
         gaps -> {
           long end = MappedChunk.endAround(length - 1);
           host.files().create(inode, address, length, end);
@@ -281,9 +303,7 @@ final class RegionMemory {
         });
   }
 
-  private void allocate(long offset, long end, Consumer<ExtentSet> giveMemory) {
-    long last = Pages.up(end);
-    ExtentSet gaps = extents.gaps(Pages.down(offset), last);
+  private void allocate(ExtentSet gaps, Consumer<ExtentSet> giveMemory) {
     if (gaps.bytes() == 0) {
       return;
     }
@@ -300,7 +320,7 @@ final class RegionMemory {
       // holds.
       slot.setAllocatedBytes(extents.bytes() + gaps.bytes());
       giveMemory.accept(gaps);
-      gaps.forEach(0, last, extents::add);
+      gaps.forEach(0, Long.MAX_VALUE, extents::add);
       countedBytes = extents.bytes();
       changed();
       done = true;
@@ -313,6 +333,7 @@ final class RegionMemory {
   }
 
   private void reserve(ExtentSet gaps) {
+    extendFile(gaps.end());
     try {
       host.files().reserve(inode, gaps);
       gaps.forEach(0, Long.MAX_VALUE, (from, to) -> forParts(from, to, RegionMemory::populate));

@@ -8,6 +8,8 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Processes;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.Writer;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
@@ -64,6 +66,29 @@ class ControlTest {
           .hasMessageContaining("knows no command hosts");
     }
     assertThat(node().socket()).doesNotExist();
+  }
+
+  @Test
+  void aMoveThatLosesItsTargetSaysWhatMayStillHappen() throws Exception {
+    Function<MoveMessages.Moves, MoveMessages.Reports> target =
+        asked -> {
+          if (asked.files().size() < 2) {
+            throw new CommandException("b does not answer");
+          }
+          return new MoveMessages.Reports(
+              List.of(
+                  new MoveMessages.Report("b", 1, 9, 9, true, "", null, null),
+                  new MoveMessages.Report("b", 1, 0, 9, false, "", null, null)));
+        };
+    try (ControlServer server = serve(ControlCommand.MOVE, target)) {
+      assertThat(server).isNotNull();
+      FileMover mover = new FileMover(node(), new PrintWriter(Writer.nullWriter()));
+      mover.move("done", 5, "b");
+      mover.move("begun", 6, "b");
+      assertThatThrownBy(mover::finish)
+          .hasMessage(
+              "b does not answer; 1 file moved, and 1 file may still move in the background: run this again");
+    }
   }
 
   @Test

@@ -45,7 +45,7 @@ final class Crew {
     for (int host = 1; host <= cluster.hosts() && job.work().isOfMounts(); host++) {
       Path ledger = ledger(job, host);
       Path errors = ledger.resolveSibling(ledger.getFileName() + ".err");
-      Worker worker = Worker.process(command(job, host, writers), errors);
+      Worker worker = Worker.process(ProgramUser.running(command(job, host, writers)), errors);
       programs.add(new Program(job, host, worker, ledger));
     }
     int host = cluster.hosts();
@@ -73,14 +73,17 @@ final class Crew {
             Integer.toString(writers),
             Long.toString(seed),
             Double.toString(pauseSeconds));
-    return job.work() == Work.ORIGIN
-        ? Stream.concat(words.stream(), Stream.of(origin().toString())).toList()
-        : words;
+    Stream<String> outside =
+        switch (job.work()) {
+          case ORIGIN -> Stream.of(origin().forPrograms());
+          case PERSISTED -> Stream.of(commands.file(round + ".target").toString());
+          default -> Stream.empty();
+        };
+    return Stream.concat(words.stream(), outside).toList();
   }
 
-  /** The directory outside of the cluster that {@link Work#ORIGIN} has a cache of. */
-  Path origin() {
-    return commands.file(round + ".origin");
+  OutsideOrigin origin() {
+    return new OutsideOrigin(commands.file(round + ".origin"));
   }
 
   private Path ledger(Job job, int host) {

@@ -2,8 +2,6 @@ package io.regionfs.chaos;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -21,12 +19,11 @@ final class OriginCheck implements Check {
   private static final List<Integer> LINES = List.of(1000, 300_000);
 
   /** Makes an origin with version 0 of all files. */
-  static void fill(Path origin, int hosts) throws IOException {
-    Files.createDirectory(origin);
+  static void fill(OutsideOrigin origin, int hosts) throws IOException, InterruptedException {
     for (int host = 1; host <= hosts; host++) {
       for (int kind = 0; kind < LINES.size(); kind++) {
         String name = host + "-" + kind;
-        Files.writeString(origin.resolve(name), (line(name, 0) + "\n").repeat(LINES.get(kind)));
+        origin.put(name, (line(name, 0) + "\n").repeat(LINES.get(kind)));
       }
     }
   }

@@ -66,7 +66,8 @@ final class Program {
     begun = List.of();
     // A name that somebody else has is an answer, and so is a quota that is used up.
     boolean full = job.work() == Work.FILL && call.answer().contains("EDQUOT");
-    if (call.isDone() || call.answer().contains("EEXIST") || full) {
+    boolean ofCluster = !call.is("verify"); // that reads a target
+    if ((call.isDone() && ofCluster) || call.answer().contains("EEXIST") || full) {
       answered = call.start();
     }
   }

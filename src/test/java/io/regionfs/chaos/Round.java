@@ -65,7 +65,7 @@ final class Round {
 
   void start() throws IOException, InterruptedException, TimeoutException {
     for (Place place : Place.values()) {
-      Files.createDirectories(directory(place));
+      ProgramUser.give(Files.createDirectories(directory(place)));
     }
     limit(directory(Place.LIMITED), 64 << 20, 1000);
     set(directory(Place.STRIPED), "stripe", cluster.hosts() + "x64K");
@@ -129,7 +129,7 @@ final class Round {
   void remove() throws IOException, InterruptedException {
     report.unlessDone(commands.regionfs(1, "cache", "remove", CACHE.in(top(1))));
     remove(top(1));
-    remove(crew.origin());
+    remove(crew.origin().directory());
   }
 
   private void remove(Path path) throws IOException, InterruptedException {
@@ -159,12 +159,14 @@ final class Round {
       try (RandomAccessFile made = new RandomAccessFile(file.toFile(), "rw")) {
         made.setLength(job.work() == Work.APPEND ? 0 : 32L * Work.BLOCK_SPACING);
       }
+      ProgramUser.give(file);
       return;
     }
-    Files.createDirectory(file);
+    ProgramUser.give(Files.createDirectory(file));
     if (job.equals(CACHE)) {
       OriginCheck.fill(crew.origin(), cluster.hosts());
-      report.unlessDone(commands.regionfs(1, "cache", "add", crew.origin(), job.in(top(1))));
+      String origin = crew.origin().address();
+      report.unlessDone(commands.regionfs(1, "cache", "add", origin, job.in(top(1))));
     }
     if (job.work() == Work.SEALED) {
       set(file, "sealed", "1");
@@ -173,8 +175,8 @@ final class Round {
       limit(job.in(top(1)), QuotaCheck.MOST_PAGES * QuotaCheck.PAGE_BYTES, QuotaCheck.MOST_FILES);
     }
     if (job.work() == Work.EVICT) {
-      Path cache = Files.createDirectory(job.in(top(1)).resolve("cache"));
-      Files.createDirectory(cache.resolveSibling("kept"));
+      Path cache = ProgramUser.give(Files.createDirectory(job.in(top(1)).resolve("cache")));
+      ProgramUser.give(Files.createDirectory(cache.resolveSibling("kept")));
       set(cache, "evict", "lru");
       limit(cache, EvictionCheck.MOST_BYTES, EvictionCheck.MOST_FILES);
     }
@@ -255,7 +257,8 @@ final class Round {
 
   /**
    * A new file has its name before it has copies. So each call that a loss of power has cut short
-   * may leave one file that is lost, and has never had a size. False for no files.
+   * may leave one file that is lost, and has never had a size, so that it shows one byte at most.
+   * False for no files.
    */
   boolean excusesLossOf(List<Path> files) {
     long excused = 0;
@@ -266,7 +269,7 @@ final class Round {
               .count();
       excused +=
           files.stream()
-              .filter(file -> file.startsWith(job.in(top(1))) && file.toFile().length() == 0)
+              .filter(file -> file.startsWith(job.in(top(1))) && file.toFile().length() <= 1)
               .limit(cut)
               .count();
     }

@@ -2,7 +2,10 @@ package io.regionfs.chaos;
 
 import java.util.List;
 
-/** The programs of sealed.py know the bytes of each file, and say what is wrong themselves. */
+/**
+ * The programs of sealed.py and persisted.py know the bytes of each file, and say what is wrong
+ * themselves.
+ */
 final class SealedCheck implements Check {
   @Override
   public List<String> findings(List<Call> calls, byte[] left) {

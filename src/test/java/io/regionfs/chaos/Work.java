@@ -20,7 +20,8 @@ enum Work {
   CACHED("reads and changes of files that hosts cache"),
   FILL("files made and removed at the limit of a quota"),
   EVICT("files made, read and moved out in a full directory that evicts"),
-  SMALL("small files with copies made and removed in delegated directories");
+  SMALL("small files with copies made and removed in delegated directories"),
+  PERSISTED("checkpoints rotated, and generations of them verified");
 
   /** Bytes from one block to the next. So the 32 blocks lie in eight stripes. */
   static final int BLOCK_SPACING = 16 << 10;
@@ -44,7 +45,7 @@ enum Work {
       case NAMES -> new NameCheck();
       case REGISTERS -> new RegisterCheck();
       case COUNTER, MAPPED, ATOMIC -> new CounterCheck();
-      case SEALED -> new SealedCheck();
+      case SEALED, PERSISTED -> new SealedCheck();
       case CACHED -> new CachedCheck();
       case ORIGIN -> new OriginCheck();
       case FILL -> new QuotaCheck();
@@ -55,13 +56,14 @@ enum Work {
 
   /** Whether its programs use a directory and not a file. */
   boolean usesDirectory() {
-    return EnumSet.of(NAMES, REGISTERS, ORIGIN, SEALED, CACHED, FILL, EVICT, SMALL).contains(this);
+    return EnumSet.of(NAMES, REGISTERS, ORIGIN, SEALED, CACHED, FILL, EVICT, SMALL, PERSISTED)
+        .contains(this);
   }
 
   /** The program that does it through a mount. */
   String script() {
     return "chaos.d/"
-        + (EnumSet.of(ORIGIN, SEALED, CACHED).contains(this) ? word() : "worker")
+        + (EnumSet.of(ORIGIN, SEALED, CACHED, PERSISTED).contains(this) ? word() : "worker")
         + ".py";
   }
 
@@ -78,7 +80,7 @@ enum Work {
   /** Prints what {@link #check} compares with what the programs were told. */
   List<String> command(Path path) {
     return switch (this) {
-      case NAMES, SEALED, CACHED -> List.of("ls", path.toString());
+      case NAMES, SEALED, CACHED, PERSISTED -> List.of("ls", path.toString());
       case REGISTERS ->
           List.of("sh", "-c", "find \"$0\" -type l -printf '%P %l\\n' | sort", path.toString());
       case FILL, EVICT ->

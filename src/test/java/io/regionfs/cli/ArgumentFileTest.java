@@ -97,4 +97,18 @@ class ArgumentFileTest {
     assertThat(read("-o\nmemory=1G,ro\nmemory\n--\nname=a"))
         .containsExactly("-o", "memory=1G,ro", "memory", "--", "name=a");
   }
+
+  @Test
+  void aSwitchNeedsNoValue() throws IOException {
+    assertThat(read("encrypt\nForeground # for systemd\nallow_other\nro\nreplicas 2\nregions"))
+        .containsExactly(
+            "--encrypt", "--foreground", "-o=allow_other", "-o=ro", "-o=replicas=2", "regions");
+    assertThat(read("--name\nencrypt\n./ro")).containsExactly("--name", "encrypt", "./ro");
+  }
+
+  @Test
+  void aBackslashEscapesAsInAShell() throws IOException {
+    assertThat(read("my\\ dir\nstate_dir = /ann\\'s\\ \\(1\\)\n--name \\#1\\\n  -f"))
+        .containsExactly("my dir", "--state-dir=/ann's (1)", "--name", "#1", "-f");
+  }
 }

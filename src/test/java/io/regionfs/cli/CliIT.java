@@ -172,10 +172,11 @@ class CliIT {
     RunningMounts.Entry node = mounts.node(mnt);
     Files.writeString(mnt.resolve("x"), "still there");
     try (InputStream in = Files.newInputStream(mnt.resolve("x"))) {
-      Shell.Result busy = mounts.regionfs("umount", mnt);
+      Shell.Result busy = mounts.shell.run("env", "-C", mnt, Shell.REGIONFS, "umount", ".");
       assertThat(busy.exit()).isEqualTo(1);
       assertThat(busy.err())
-          .contains("is in use by process " + ProcessHandle.current().pid(), "--lazy");
+          .contains(
+              "is in use by process " + ProcessHandle.current().pid() + " (java): ", "--lazy");
       assertThat(new String(in.readAllBytes(), StandardCharsets.UTF_8)).isEqualTo("still there");
       mounts.regionfs("umount", "--lazy", mnt).succeeded();
       assertThat(mnt.resolve("x")).doesNotExist();

@@ -11,6 +11,7 @@ import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountTable;
 import java.io.IOException;
@@ -18,6 +19,7 @@ import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -28,6 +30,9 @@ import java.util.stream.Stream;
  * node in a network namespace. Without hosts, the test mounts by itself, and its commands see no
  * other mounts of this machine. Closing takes everything away, and fails if the test has left a
  * mount of its own.
+ *
+ * <p>With {@code -Dregionfs.test.user=all}, all hosts are as those of {@link #asUser}. With {@code
+ * nodes} instead, programs remain root's, and so can change the files that the test's JVM has made.
  */
 @SuppressWarnings("try") // closed by tests, which may be interrupted
 final class ClusterFixture implements AutoCloseable {
@@ -36,6 +41,7 @@ final class ClusterFixture implements AutoCloseable {
 
   private static final Path SCRIPT = Shell.PROGRAM.resolve("scripts/cluster");
   private static final int SIGKILL = 9;
+  private static final String USER = System.getProperty("regionfs.test.user", "");
 
   /** These commands only talk to a mount, so the test's JVM can run them. */
   private static final Set<String> ASKING =
@@ -58,6 +64,8 @@ final class ClusterFixture implements AutoCloseable {
   final RunningMounts running;
   private final Path hostsDirectory;
   private final int hosts;
+  private final boolean nodesAsUser;
+  private final boolean programsAsUser;
 
   /** Without hosts. */
   ClusterFixture() throws IOException, InterruptedException {
@@ -85,6 +93,25 @@ final class ClusterFixture implements AutoCloseable {
     return new ClusterFixture(hosts, 1, List.of("--memory", memory));
   }
 
+  /**
+   * Hosts whose nodes run as an ordinary user, as do the programs of {@link #exec} and {@link
+   * #start}. The nodes may trace neither those programs nor the test's JVM, which remains root.
+   *
+   * @param without features that the nodes do not use, such as "after-5.15"; may be empty
+   */
+  static ClusterFixture asUser(int hosts, String without, Object... mountOptions)
+      throws IOException, InterruptedException {
+    String all = System.getenv().getOrDefault(HostFeatures.WITHOUT, "") + "," + without;
+    return new ClusterFixture(hosts, 1, List.of("--user", "--without", all), mountOptions);
+  }
+
+  /** As {@link #asUser}, with the memory that each host lends. */
+  static ClusterFixture asUserWithMemory(int hosts, String without, String memory)
+      throws IOException, InterruptedException {
+    return new ClusterFixture(
+        hosts, 1, List.of("--user", "--without", without, "--memory", memory));
+  }
+
   /** Hosts with several interfaces, and a secret. */
   static ClusterFixture withLinks(int hosts, int links, Object... mountOptions)
       throws IOException, InterruptedException {
@@ -107,7 +134,10 @@ final class ClusterFixture implements AutoCloseable {
       throws IOException, InterruptedException {
     assumeThat(Files.isWritable(Path.of("/dev/fuse"))).as("/dev/fuse may be opened").isTrue();
     assumeThat(hosts == 0 || LibC.INSTANCE.getuid() == 0).as("root, to make namespaces").isTrue();
+    assertThat(USER).as("regionfs.test.user").isIn("", "nodes", "all");
     this.hosts = hosts;
+    programsAsUser = options.contains("--user") || USER.equals("all");
+    nodesAsUser = programsAsUser || USER.equals("nodes");
     directory = Files.createTempDirectory("regionfs-it").toRealPath();
     hostsDirectory = directory.resolve("hosts");
     if (hosts == 0) {
@@ -116,8 +146,17 @@ final class ClusterFixture implements AutoCloseable {
       running = new RunningMounts(runtime);
       return;
     }
-    shell = new Shell(Map.of("REGIONFS_CLUSTER_DIR", hostsDirectory.toString()));
-    running = new RunningMounts(Directories.ofThisProcess().runtime());
+    Map<String, String> environment = new HashMap<>();
+    environment.put("REGIONFS_CLUSTER_DIR", hostsDirectory.toString());
+    if (nodesAsUser) {
+      environment.put("REGIONFS_RUNTIME_DIR", hostsDirectory.resolve("home/run").toString());
+      Files.setAttribute(directory, "unix:mode", 0755);
+    }
+    shell = new Shell(environment);
+    running =
+        new RunningMounts(
+            (nodesAsUser ? new Directories(0, environment) : Directories.ofThisProcess())
+                .runtime());
     boolean up = false;
     try {
       // A log on tmpfs does not wait for the disk that all tests share.
@@ -125,8 +164,9 @@ final class ClusterFixture implements AutoCloseable {
       command.addAll(List.of("--memory", "512M", "--meta-disk", "1G"));
       command.addAll(FabricUnderTest.clusterOptions());
       command.addAll(options);
+      command.addAll(nodesAsUser ? List.of("--user", "--", "-o", "allow_other") : List.of("--"));
       // Nodes that poll would take processor time from the other tests.
-      command.addAll(List.of("--", "-o", "transport=threads"));
+      command.addAll(List.of("-o", "transport=threads"));
       command.addAll(List.of(mountOptions));
       cluster(command.toArray()).succeeded();
       // Users must pass the directories above the mounts.
@@ -143,7 +183,7 @@ final class ClusterFixture implements AutoCloseable {
   Shell.Result regionfs(Object... arguments) throws IOException, InterruptedException {
     // A command in this JVM uses the JVM's runtime directory, as the hosts do. It must not write
     // to descriptor 1 itself, as find does: that is the channel to Maven.
-    return hosts > 0 && ASKING.contains(arguments[0].toString())
+    return hosts > 0 && !nodesAsUser && ASKING.contains(arguments[0].toString())
         ? shell.regionfsInThisJvm(arguments)
         : shell.regionfs(arguments);
   }
@@ -179,12 +219,16 @@ final class ClusterFixture implements AutoCloseable {
 
   /** Runs a command on a host. */
   Shell.Result exec(int host, Object... command) throws IOException, InterruptedException {
-    return shell.run(Shell.words(command, SCRIPT, "exec", host, "--"));
+    return shell.run(onHost(host, command));
   }
 
   /** Starts one; the caller ends it. */
   Process start(int host, Object... command) throws IOException {
-    return shell.start(Shell.words(command, SCRIPT, "exec", host, "--"));
+    return shell.start(onHost(host, command));
+  }
+
+  private Object[] onHost(int host, Object[] command) {
+    return Shell.words(command, SCRIPT, "exec", host, programsAsUser ? "--" : "--root");
   }
 
   Path secret() {

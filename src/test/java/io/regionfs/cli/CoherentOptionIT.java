@@ -5,7 +5,8 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.posix.KernelRelease;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
 import io.regionfs.testing.Polling;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
@@ -63,7 +64,7 @@ class CoherentOptionIT extends SharedCluster {
       MappedByteBuffer map = file.map(MapMode.READ_WRITE, 0, 1);
       assertThat(map.get(0)).isEqualTo((byte) 1);
       Files.write(changed, new byte[] {2}, WRITE);
-      if (KernelRelease.parse(System.getProperty("os.version")).orElseThrow().isAtLeast(6, 6)) {
+      if (HostFeatures.ofThisProcess().has(HostFeature.DIRECT_MMAP)) {
         // Opens it, and reads. Older kernels read through the pages of the mapping.
         assertThat(mapped).hasBinaryContent(new byte[] {2});
       }

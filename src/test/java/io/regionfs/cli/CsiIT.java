@@ -20,12 +20,15 @@ import csi.v1.Csi.VolumeUsage;
 import csi.v1.IdentityGrpc;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.regionfs.bucket.AccessKeys;
+import io.regionfs.bucket.S3Server;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.WatchdogNote;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -85,6 +88,8 @@ class CsiIT extends SharedCluster {
               cluster.directory,
               "--origins",
               cluster.directory.resolve("origins"),
+              "--bucket-secrets",
+              cluster.directory.resolve("secrets"),
               "--inline-memory=8Mi"));
     }
     Object[] mount =
@@ -332,6 +337,29 @@ class CsiIT extends SharedCluster {
   }
 
   @Test
+  void aCacheOfABucketFollowsItsSecret() throws Exception {
+    try (S3Server server = S3Server.start(cluster.directory.resolve("s3"))) {
+      server.createBucket("data").put("f", ByteBuffer.allocate(3));
+      Path secret = Files.createDirectories(cluster.directory.resolve("secrets/keys"));
+      Files.writeString(secret.resolve("AWS_ENDPOINT_URL"), server.endpoint());
+      Files.writeString(secret.resolve("AWS_ACCESS_KEY_ID"), S3Server.KEYS.id() + "\n");
+      Files.writeString(secret.resolve("AWS_SECRET_ACCESS_KEY"), S3Server.KEYS.secret());
+      assertRefused(
+          INVALID_ARGUMENT,
+          "secret",
+          () -> csi.create("bucket", MIB, Map.of("origin", "s3://data")));
+      csi.create("bucket", MIB, Map.of("origin", "s3://data", "secret", "keys"));
+      csi.publish("bucket", target);
+
+      server.restartWith(new AccessKeys(S3Server.KEYS.id(), "renewed-secret", ""));
+      Files.writeString(secret.resolve("AWS_SECRET_ACCESS_KEY"), "renewed-secret");
+      awaitPassed(() -> sh("head -c 3 /dev/zero | cmp - pod/f").succeeded());
+      csi.unpublish("bucket", target);
+      csi.delete("bucket");
+    }
+  }
+
+  @Test
   void aVolumeWithoutSomeFilesIsAbnormal() throws Exception {
     csi.create("hurt", MIB, Map.of());
     csi.publish("hurt", target);
@@ -419,6 +447,7 @@ class CsiIT extends SharedCluster {
       await("no watchdog counts the time", () -> !WatchdogNote.read(note).isHeld());
       assertThat(cluster.regionfs("status", mnt).err()).contains("Programs wait for it");
       assertThat(cluster.mount(mnt).err()).contains("is being restarted");
+      assertThat(cluster.regionfs("umount", mnt).err()).contains("is in use by process");
       for (String role : List.of("mount", "driver")) {
         pod(role).destroy();
         await(role + " ends", () -> !pod(role).isAlive());

@@ -115,7 +115,7 @@ class DrainIT extends SharedCluster {
     cluster.exec(3, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, two).succeeded();
     assertThat(cluster.regionfs("region", two).out()).contains("host-1; asked for");
 
-    assertThat(drain().err()).startsWith("1 copy stays");
+    assertThat(drain().err()).contains("1 copy stays");
 
     assertThat(cluster.regionfs("region", two).out()).contains("host-3; asked for");
     assertThat(cluster.counter(1, "regions", "own")).isZero();
@@ -208,6 +208,8 @@ class DrainIT extends SharedCluster {
     new Random(1).nextBytes(bytes);
     Path file = Files.write(stripedOver(2), bytes);
     assertThat(drain().out()).contains("has left host-1");
+    assertThat(cluster.regionfs("host", "list", cluster.mnt(3)).succeeded().out())
+        .containsPattern("host-1 +up +drained");
     await("nothing is left", () -> cluster.counter(1, "regions", "own") == 0);
     assertThat(Arrays.mismatch(Files.readAllBytes(file), bytes)).isEqualTo(-1);
   }

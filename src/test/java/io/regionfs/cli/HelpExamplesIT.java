@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.regionfs.bucket.S3Server;
 import io.regionfs.posix.ShellWords;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -87,6 +88,7 @@ class HelpExamplesIT {
                 "\n",
                 "exec 2>&1; set -e -o pipefail",
                 ShellWords.command("source", SESSION.resolveSibling("help-examples.sh")),
+                S3Server.shellFunctions(),
                 ShellWords.command(how, onSmallHosts(step.group("command")))));
     assertThat(result.exit()).as("%s%n%s", line, result.out()).isZero();
     return result.out();

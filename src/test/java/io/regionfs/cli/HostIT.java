@@ -49,6 +49,10 @@ class HostIT {
       Shell.Result refused = cluster.regionfs(forget);
       assertThat(refused.exit()).isEqualTo(1);
       assertThat(refused.err()).contains("host-2 stays", "find --away");
+      assertThat(asPrinted(cluster, refused.err(), "find")).contains("/c/there");
+      String status = cluster.regionfs("status", one).out();
+      assertThat(asPrinted(cluster, status, "--away")).contains("/c/there");
+      assertThat(asPrinted(cluster, status, "--empty-part")).doesNotContain("/c/there");
 
       run(
           cluster,
@@ -60,10 +64,18 @@ class HostIT {
       assertThat(one.resolve("c")).isEmptyDirectory();
       assertThat(one.resolve("a/b/here")).hasSize(1 << 20);
       Files.delete(one.resolve("empty"));
-      cluster.regionfs("host", "forget", "host-2", one).succeeded();
+      assertThat(asPrinted(cluster, status, "forget")).contains("is forgotten");
       String hosts = cluster.regionfs("host", "list", one).succeeded().out();
       assertThat(hosts).contains("host-1").doesNotContain("host-2");
     }
+  }
+
+  /** Runs a command of the output on host 1. One file's name is not UTF-8. */
+  private static String asPrinted(ClusterFixture cluster, String output, String words)
+      throws Exception {
+    String script =
+        "set -o pipefail; PATH=$0:$PATH; " + Printed.command(output, words) + " | cat -v";
+    return cluster.exec(1, "bash", "-c", script, Shell.TOP.resolve("scripts")).succeeded().out();
   }
 
   private static void run(ClusterFixture cluster, Path directory, String command) throws Exception {

@@ -125,6 +125,9 @@ class KubernetesIT {
         "helm template regionfs-*.tgz --no-hooks -n regionfs --set node.memory=32Gi,rdma.enabled=true,ipv6=true,monitoring.enabled=true";
     assertThat(kube.sh(template + ",monitoring.operator=true"))
         .contains("--memory=32768Mi", "memory: 34048Mi", "IPC_LOCK", "kind: PodMonitor");
+    assertThat(
+            kube.sh(template + " --set=storageClasses.c.parameters.{origin=s3://data,secret=keys}"))
+        .contains("mountPath: /bucket-secrets/keys", "secretName: \"keys\"");
     kube.sh(
         template
             + ",existingSecret=own | grep -v regionfs.io/fixed: | kubectl replace --dry-run=server -f -");
@@ -302,6 +305,10 @@ class KubernetesIT {
       kube.inPod(name, "echo bytes >/v/f; sync /v/f /v").succeeded();
     }
     kube.kube("power-off", 2);
+    awaitPassed(() -> assertThat(kube.regionfs("status")).contains("node-2 is down", "--away"));
+    String remedies = kube.regionfs("status");
+    assertThat(kube.sh(Printed.command(remedies, "get pods -o wide"))).contains("node-2");
+    assertThat(kube.run(Printed.command(remedies, "host forget")).err()).contains("node-2 stays");
     kube.kube("start", 2);
     awaitPassed(() -> assertThat(kube.inPod("inline", "ls /v").succeeded().out()).isEmpty());
     awaitPassed(

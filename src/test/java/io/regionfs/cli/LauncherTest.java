@@ -13,6 +13,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** {@code scripts/regionfs} in a made-up package, whose Java prints its command line. */
@@ -43,16 +44,29 @@ class LauncherTest {
 
   private String launch(String command, Object... variables) throws Exception {
     Object[] launcher = Shell.words(command.split(" "), top.resolve("scripts/regionfs"));
-    Object[] env = Shell.words(variables, "env", "JAVA_HOME=", "REGIONFS_JAVA_OPTS=");
+    Object[] env =
+        Shell.words(
+            variables,
+            "env",
+            "JAVA_HOME=",
+            "REGIONFS_JAVA_OPTS=",
+            "REGIONFS_COMPILER=",
+            "REGIONFS_TEST_ROOT=" + top,
+            "PATH=" + top.resolve("bin") + ":" + System.getenv("PATH"));
     Shell.Result result = new Shell(Map.of()).run(Shell.words(launcher, env)).succeeded();
     assertThat(result.err()).isEmpty();
     return result.out();
+  }
+
+  private void setProcessors(int count) throws IOException {
+    write("bin/nproc", "#!/bin/sh\necho ${OMP_NUM_THREADS:-" + count + "}\n");
   }
 
   @BeforeEach
   void install() throws IOException {
     write("scripts/regionfs", Files.readString(Shell.REGIONFS));
     makeJava("lib/runtime", 25);
+    setProcessors(3);
     write(JAR, "jar");
     write(CACHE, "cache");
     write(KEY, "cluster 7:3:5:7:2\n");
@@ -64,6 +78,45 @@ class LauncherTest {
     assertThat(launch("meta --in-background")).contains(CACHE, C1, EARLY);
     assertThat(launch("mount /mnt")).contains(CACHE, C1).doesNotContain(EARLY);
     assertThat(launch("mount -f --after-crash")).contains(CACHE, C1).doesNotContain(EARLY);
+  }
+
+  @Test
+  void daemonsWithFourProcessorsHaveC2AndSoHaveTheirSuccessors() throws Exception {
+    setProcessors(4);
+    assertThat(launch("meta -f", "OMP_NUM_THREADS=1"))
+        .contains(C2, "Tier3Invocation", "Tier4Invocation");
+    assertThat(launch("mount -f --after-crash"))
+        .contains(C2, "Tier4Invocation")
+        .doesNotContain("Tier3Invocation");
+    assertThat(launch("status")).contains(C1);
+    assertThat(launch("mount -f", "REGIONFS_COMPILER=c1")).contains(C1, EARLY);
+  }
+
+  @Test
+  void theVariableGivesC2ToASmallHost() throws Exception {
+    assertThat(launch("mount -f", "REGIONFS_COMPILER=c2")).contains(C2);
+    assertThat(launch("status", "REGIONFS_COMPILER=c2")).contains(C1);
+    Shell mistaken = new Shell(Map.of("REGIONFS_COMPILER", "fast"));
+    assertThat(mistaken.run(top.resolve("scripts/regionfs"), "status").err())
+        .contains("c1, c2 or auto");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "job/step/cpu.max, max 100000, 4",
+    "job/step/cpu.max, 400000 100000, 4",
+    "job/cpu.max, 399000 100000, 1",
+    "cpu.max, 200000 100000, 1",
+    "other/cpu.max, 100000 100000, 4",
+    "cpu/old/cpu.cfs_quota_us, -1, 4",
+    "cpu/old/cpu.cfs_quota_us, 200000, 1"
+  })
+  void theQuotasOfCgroupsCount(String file, String quota, int level) throws Exception {
+    setProcessors(64);
+    write("proc/self/cgroup", "3:cpuset:/other\n2:cpu,cpuacct:/old\n0::/job/step\n");
+    write("sys/fs/cgroup/cpu/old/cpu.cfs_period_us", "100000\n");
+    write("sys/fs/cgroup/" + file, quota + "\n");
+    assertThat(launch("mount -f")).contains("-XX:TieredStopAtLevel=" + level);
   }
 
   @Test

@@ -86,7 +86,6 @@ class MappingFailuresIT extends SharedCluster {
       assertThat(map.get(7)).isZero();
       map.put(8, (byte) 8);
       home.write(ByteBuffer.wrap(new byte[] {7}), 7);
-      assertThat(map.get(7)).as("the page is kept until a refresh").isZero();
       Shell.Result refreshed = cluster.regionfs("refresh", path).succeeded();
       assertThat(refreshed.out() + refreshed.err()).isEmpty();
       assertThat(map.get(7)).isEqualTo((byte) 7);

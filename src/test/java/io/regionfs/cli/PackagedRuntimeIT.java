@@ -3,8 +3,11 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.regionfs.testing.GlibcSymbols;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
@@ -14,6 +17,22 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
     matches = ".+",
     disabledReason = "scripts/test --package runs it")
 class PackagedRuntimeIT extends CommonCluster {
+  @Test
+  void thePackageNeedsOnlyTheSymbolsOfAnOldGlibc() throws Exception {
+    try (Stream<Path> files = Files.walk(Shell.PROGRAM.resolve("lib"))) {
+      List<Path> binaries =
+          files
+              .filter(file -> file.toString().matches(".*(\\.so|/bin/\\w+|/jspawnhelper)"))
+              .toList();
+      assertThat(binaries).anyMatch(file -> file.endsWith("libjvm.so"));
+      for (Path binary : binaries) {
+        assertThat(GlibcSymbols.tooNewIn(binary))
+            .as("%s; REGIONFS_PACKAGE_JDK chooses the runtime", binary)
+            .isEmpty();
+      }
+    }
+  }
+
   @Test
   void nodesRunOnThePackagesJavaWithItsCache() throws Exception {
     Path tools = Shell.PROGRAM.resolve("lib/runtime/bin").toRealPath();

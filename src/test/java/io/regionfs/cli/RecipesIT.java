@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
+import io.regionfs.bucket.S3Server;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,6 +50,11 @@ class RecipesIT extends SharedCluster {
     String prelude =
         "host=1; regionfs() { '%s' exec $host -- '%s' \"$@\"; }"
             .formatted(Shell.TOP.resolve("scripts/cluster"), Shell.REGIONFS);
+    if (recipe.lines().stream().anyMatch(line -> line.contains("s3://"))) {
+      prelude +=
+          "\n%s; start_s3 nsenter --net --target %d"
+              .formatted(S3Server.shellFunctions(), cluster.pid(1));
+    }
     recipe.withLines(onThisCluster(recipe.lines(), root)).run(cluster.shell, directory, prelude);
   }
 

@@ -11,6 +11,8 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.RestartMessages;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.MountRecords;
 import java.io.IOException;
@@ -37,10 +39,7 @@ class RestartIT {
 
   @BeforeEach
   void theKernelResends() {
-    String[] release = System.getProperty("os.version").split("\\D+", -1);
-    assumeThat(1000 * Integer.parseInt(release[0]) + Integer.parseInt(release[1]))
-        .as("Linux 6.9")
-        .isGreaterThanOrEqualTo(6_009);
+    assumeThat(HostFeatures.ofThisProcess().has(HostFeature.RESEND)).as("Linux 6.9").isTrue();
   }
 
   @AfterEach

@@ -38,6 +38,7 @@ class SharedMappingsIT extends SharedCluster {
   void makeDirectories() throws Exception {
     for (Place place : PLACES) {
       Path directory = Files.createDirectory(cluster.mnt(2).resolve(place.directory));
+      Files.setAttribute(directory, "unix:mode", 0777); // the programs may be a user's
       String attribute = "user.regionfs." + place.attribute;
       cluster.shell.run("setfattr", "-n", attribute, "-v", place.value, directory).succeeded();
     }
@@ -47,7 +48,7 @@ class SharedMappingsIT extends SharedCluster {
     List<Object> command =
         new ArrayList<>(List.of(python, PROGRAM, program, cluster.mnt(2), cluster.mnt(1)));
     PLACES.forEach(place -> command.add(place.directory));
-    cluster.shell.run(command.toArray()).succeeded();
+    cluster.exec(2, command.toArray()).succeeded();
   }
 
   @ParameterizedTest
@@ -69,10 +70,12 @@ class SharedMappingsIT extends SharedCluster {
   @Test
   void aFileOfACacheIsMappedOnBothHosts(@TempDir Path origin) throws Exception {
     Files.writeString(origin.resolve("cached_origin"), "0123456789".repeat(30_000));
-    cluster.regionfs("cache", "add", origin, cluster.mnt(1).resolve("cache")).succeeded();
+    Files.setAttribute(origin, "unix:mode", 0755);
     cluster
-        .shell
-        .run("python3", PROGRAM, "cached_origin", cluster.mnt(2), cluster.mnt(1), "cache")
+        .exec(1, Shell.REGIONFS, "cache", "add", origin, cluster.mnt(1).resolve("cache"))
+        .succeeded();
+    cluster
+        .exec(2, "python3", PROGRAM, "cached_origin", cluster.mnt(2), cluster.mnt(1), "cache")
         .succeeded();
   }
 

@@ -3,6 +3,8 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
 import io.regionfs.testing.Rounds;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,10 +34,11 @@ class SharedNamesIT extends CommonCluster {
         .out();
   }
 
-  private static void assumeThatCallsAreShown() {
-    assumeTrue(
-        Files.exists(Path.of("/proc/self/syscall")),
-        "skipped: User Mode Linux does not show system calls");
+  /** User Mode Linux does not show system calls, and a user's node may not see those of root. */
+  private static boolean areCallsShown() {
+    return Files.exists(Path.of("/proc/self/syscall"))
+        && HostFeatures.ofThisProcess().has(HostFeature.TRACING)
+        && System.getProperty("regionfs.test.user", "").isEmpty();
   }
 
   @Test
@@ -45,8 +48,8 @@ class SharedNamesIT extends CommonCluster {
 
   @Test
   void resultsOfRacingHostsFitSomeOrderOfTheirCalls() throws Exception {
-    assumeThatCallsAreShown();
-    assertThat(run("race", Rounds.of(120, 800))).isEqualTo("ok\n");
+    assertThat(run(areCallsShown() ? "race" : "untraced_race", Rounds.of(120, 800)))
+        .isEqualTo("ok\n");
   }
 
   @Test
@@ -71,7 +74,7 @@ class SharedNamesIT extends CommonCluster {
 
   @Test
   void aWorkingDirectoryFollowsItsMoves() throws Exception {
-    assumeThatCallsAreShown();
+    assumeTrue(areCallsShown(), "skipped: the nodes do not see system calls");
     assertThat(run("follow", 1)).isEqualTo("ok\n");
   }
 }

@@ -84,6 +84,7 @@ final class Shell {
     }
     ProcessBuilder builder = new ProcessBuilder(words);
     builder.environment().putAll(environment);
+    builder.environment().putIfAbsent("REGIONFS_COMPILER", "c1");
     if (PROGRAM.equals(TOP)) { // a package runs as it does for users
       builder
           .environment()

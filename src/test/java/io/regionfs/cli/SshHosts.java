@@ -47,6 +47,11 @@ final class SshHosts implements AutoCloseable {
     shell.run(SCRIPT, "slurm", shared).succeeded();
   }
 
+  /** As by a reset: its processes are killed, and /tmp is empty. */
+  void reboot(String host) throws IOException, InterruptedException {
+    shell.run(SCRIPT, "reboot", shared, host).succeeded();
+  }
+
   /** Runs lines of bash as root. */
   Shell.Result on(String host, String script) throws IOException, InterruptedException {
     String prelude = "cd \"$1\"; PATH=$2:$PATH; unset REGIONFS_RUNTIME_DIR\n";

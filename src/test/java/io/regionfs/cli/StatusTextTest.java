@@ -42,7 +42,8 @@ class StatusTextTest {
         "soft (no RDMA device found)",
         false,
         false,
-        "0.2.0");
+        "0.2.0",
+        false);
   }
 
   @Test
@@ -98,5 +99,10 @@ class StatusTextTest {
             "-> see", "   'regionfs find --away',", "   then run:", "   regionfs host forget b");
     assertThat(Screen.of(null, 0).wrap("-> ", text.repeat(3))).hasSize(1);
     assertThat(Screen.of("wide", 132).columns()).isEqualTo(132);
+  }
+
+  @Test
+  void countsOfOneAreSingular() {
+    assertThat(StatusText.pageCacheCounts(1, 1, 2)).isEqualTo("1 hit, 1 miss, 2 recalls");
   }
 }

@@ -222,6 +222,22 @@ class UpIT {
   }
 
   @Test
+  void theMountOutlastsTheCommandOfAKilledRun() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String run =
+          """
+          cat >command <<'END'
+          trap 'sleep 1; cat /mnt/r/file >seen; exit' TERM
+          echo kept >/mnt/r/file; kill -KILL $PPID; while sleep 0.1 || :; do :; done
+          END
+          regionfs run /mnt/r --hosts gpu01 --memory 32M -- sh -c 'sleep 1; exec sh command' >log 2>&1""";
+      hosts.on("gpu01", run);
+      hosts.awaitNoTraces();
+      assertThat(hosts.shared.resolve("seen")).hasContent("kept");
+    }
+  }
+
+  @Test
   void theCommandOnALoginHostHasAMountItsArgumentsAndItsSignalsAndLeavesNoChild() throws Exception {
     try (SshHosts hosts = new SshHosts(1)) {
       String run =

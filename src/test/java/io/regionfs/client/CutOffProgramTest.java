@@ -73,10 +73,7 @@ class CutOffProgramTest implements Membership.Listener {
     Replica replica = new Replica();
     MetadataOptions options = new MetadataOptions("test", "here", Duration.ofSeconds(3));
     service =
-        lifetimes.add(
-            "service",
-            new MetadataService(
-                SystemEnvironment.ofProcess(), options, replica, new LocalLog(replica)));
+        lifetimes.add("service", LocalLog.service(SystemEnvironment.ofProcess(), options, replica));
     lendMemory(lifetimes.add("fabric", device.open()));
   }
 

@@ -46,4 +46,24 @@ class ServiceProbeTest {
       assertThat(questions).hasValue(3);
     }
   }
+
+  @Test
+  void aFollowerLeadsToItsLeader() throws Exception {
+    AtomicInteger questions = new AtomicInteger();
+    Reply.Builder follows = Reply.newBuilder().setErrno(Errno.EAGAIN.code());
+    try (LocalTransport transport = new LocalTransport();
+        RpcServer follower =
+            transport.serve(ADDRESS, (request, responder) -> responder.reply(follows.build()));
+        RpcServer leader =
+            transport.serve(
+                new InetSocketAddress(ADDRESS.getAddress(), 7472),
+                (request, responder) -> {
+                  questions.incrementAndGet();
+                  responder.reply(Reply.getDefaultInstance());
+                })) {
+      follows.getLeadershipBuilder().setLeader(Addresses.text(leader.address()));
+      ServiceProbe.awaitService(transport, List.of(follower.address()), SILENCE);
+      assertThat(questions).hasValue(1);
+    }
+  }
 }

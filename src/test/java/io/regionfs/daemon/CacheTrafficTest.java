@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,6 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What hosts fetch for reads of more than fits into them. Every read checks its bytes. */
 @SuppressWarnings("NullAway.Init") // JUnit sets the directory
+@Tag("slow")
 class CacheTrafficTest {
   private static final int KIB = 1 << 10;
   private static final int PIECE = CachedReplica.PIECE_BYTES;

@@ -30,6 +30,7 @@ import java.util.Objects;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -180,6 +181,7 @@ class EvictionTest {
   /** A new leader must assume that a silent host has each file open. */
   @ParameterizedTest
   @CsvSource({"4, 0, true", "0, 4, true", "0, 4, false", "0, 0, false"})
+  @Tag("slow")
   void writersWaitForASilentHostThatMayUseAllFiles(
       int fileLimit, long sizeInFiles, boolean returns) {
     limit(fileLimit, sizeInFiles * FILE_BYTES);

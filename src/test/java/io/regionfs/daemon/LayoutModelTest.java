@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -68,6 +69,7 @@ class LayoutModelTest {
 
   @ParameterizedTest(name = "seed {0}")
   @MethodSource("seedsOfEviction")
+  @Tag("slow")
   void onlyFilesThatMayGoAreEvicted(long seed) throws IOException {
     try (SimulatedCluster cluster = newCluster(seed)) {
       EvictionModel model = new EvictionModel(cluster, seed);

@@ -37,10 +37,11 @@ public final class Operator {
     environment = transports.environment();
     calls = transports.calls();
     metadata = transports.metadata(service);
-    moves = new MoveControl(environment, metadata, calls, () -> false);
+
     RemoteRegions peers =
         new RemoteRegions(
             environment, metadata, transports.fabric(), calls, ReplicaControl.PATIENCE);
+    moves = new MoveControl(environment, metadata, calls, peers.newSurvey(), () -> false);
     replicas = new ReplicaControl(metadata, transports.lifetimes().add("peers", peers));
   }
 
@@ -76,14 +77,16 @@ public final class Operator {
     List<MoveMessages.Report> reports = new ArrayList<>();
     long ticket = environment.random().nextLong();
     long begun = 0;
+    String target = to;
     while (true) {
-      var move = new MoveMessages.Move(file.value(), ticket, to, from.value(), begun);
+      var move = new MoveMessages.Move(file.value(), ticket, target, from.value(), begun);
       MoveMessages.Report report = moves.move(new MoveMessages.Moves(List.of(move))).files().get(0);
       reports.add(report);
       if (report.finished()) {
         return reports;
       }
       begun = report.from();
+      target = report.to();
       environment.sleep(PAUSE);
     }
   }

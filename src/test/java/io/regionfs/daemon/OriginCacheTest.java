@@ -30,6 +30,7 @@ import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -365,6 +366,7 @@ class OriginCacheTest {
   }
 
   @Test
+  @Tag("slow")
   void halfOfALoopOverMoreThanThePoolAreHits() throws Exception {
     int size = 128 << 10;
     List<String> names = new ArrayList<>();

@@ -23,6 +23,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * gives one whole version, never an older one than the last refresh or read has shown. {@code
  * -Dregionfs.seed=N} runs another seed.
  */
+@Tag("slow")
 class OriginModelTest {
   private static final int STEPS = 150;
   private static final int FILES = 8;

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -35,6 +36,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * <p>{@code -Dregionfs.seed=N} repeats a seed; {@code -Dregionfs.seeds=N} runs so many.
  */
 @SuppressWarnings("NullAway.Init") // set at the start of each test
+@Tag("slow")
 class SealedModelTest {
   private static final int HOSTS = 5;
   private static final int STEPS = Integer.getInteger("regionfs.steps", 60);

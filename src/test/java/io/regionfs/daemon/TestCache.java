@@ -45,7 +45,7 @@ final class TestCache {
     this.top = host.files().makeDirectory(InodeId.ROOT, Name.of("cache"), mode, CALLER).inode();
     host.files().sync();
     var unused =
-        host.caches().add(new CacheMessages.Add(top.value(), origin.toString(), null, share));
+        host.caches().add(new CacheMessages.Add(top.value(), origin.toString(), null, share, null));
   }
 
   @CanIgnoreReturnValue

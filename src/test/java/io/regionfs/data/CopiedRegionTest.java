@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A region of which other hosts have copies. */
@@ -45,6 +46,7 @@ class CopiedRegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithAtomicsOfTheDevice extends WhenManyWrite {
     WithAtomicsOfTheDevice() throws IOException {
       super(Atomics.DEVICE);
@@ -52,6 +54,7 @@ class CopiedRegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithoutAtomics extends WhenManyWrite {
     WithoutAtomics() throws IOException {
       super(Atomics.NONE);

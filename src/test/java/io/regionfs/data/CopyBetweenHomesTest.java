@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Three hosts: one has a region copied from a second to a third. */
@@ -19,7 +18,6 @@ import org.junit.jupiter.api.Test;
 class CopyBetweenHomesTest {
   private static final int MIB = 1 << 20;
   private static final NodeId THIRD = new NodeId(8);
-  private static final Duration PATIENCE = Duration.ofMillis(100);
 
   private final DeviceUnderTest device = new SeatedDevice(Atomics.DEVICE);
   private RemoteHost second;
@@ -32,10 +30,10 @@ class CopyBetweenHomesTest {
   private Region source;
   private Region target;
 
-  @BeforeEach
-  void start() throws IOException {
+  /** Starts the hosts. The target's home waits for the source's as these options say. */
+  private void start(RemoteOptions betweenHomes) throws IOException {
     second = new RemoteHost(64 * MIB, device);
-    secondOfThird = second.regions(new RemoteOptions(PATIENCE, PATIENCE));
+    secondOfThird = second.regions(betweenHomes);
     third = new RemoteHost(THIRD, 64 * MIB, device, secondOfThird);
     secondOfFirst = second.regions(RemoteOptions.defaults());
     thirdOfFirst = third.regions(RemoteOptions.defaults());
@@ -60,7 +58,8 @@ class CopyBetweenHomesTest {
   }
 
   @Test
-  void theTargetsHomeReadsTheSourcesHome() {
+  void theTargetsHomeReadsTheSourcesHome() throws IOException {
+    start(RemoteOptions.defaults());
     byte[] data = RegionBytes.pattern(5 * MIB + 123, 1);
     secondBytes.write(source, 0, data);
     thirdBytes.write(target, 0, new byte[] {7, 7, 7});
@@ -75,7 +74,8 @@ class CopyBetweenHomesTest {
   }
 
   @Test
-  void homesThatDoNotReachEachOtherLeaveItToTheCaller() {
+  void homesThatDoNotReachEachOtherLeaveItToTheCaller() throws IOException {
+    start(new RemoteOptions(Duration.ofMillis(100), Duration.ofMillis(100)));
     secondBytes.write(source, 0, new byte[100]);
     second.stop();
     assertThat(target.copyFrom(source, 0, 0, 100)).isEqualTo(Region.NOT_AT_HOME);

@@ -99,6 +99,36 @@ class FurtherPartTest {
   }
 
   @Test
+  void stripesThatAnotherHostHasAheadDoNotDelayTheNewPart() {
+    InodeId striped = homes.declare(Layout.striped(64 << 10, List.of(ONE, TWO)));
+    homes.leaveFree(ONE, 7 * MIB);
+    homes.leaveFree(THREE, 6 * MIB);
+    try (Region file = other.open(striped, homes.layout(striped), true)) {
+      for (int i = 0; i < 16; i++) {
+        others.write(file, (long) i * MIB, block(i));
+      }
+
+      assertThat(homes.layout(striped).parts()).hasSize(3);
+      assertThat(file.finalStat().allocatedBytes()).isEqualTo(16L * MIB);
+      assertBlocks(others, file, 16);
+    }
+  }
+
+  @Test
+  void stripesAheadLeaveAHostsLastMemoryToOtherFiles() {
+    InodeId striped = homes.declare(Layout.striped(64 << 10, List.of(ONE, TWO)));
+    homes.leaveFree(ONE, 4 * MIB);
+    homes.leaveFree(TWO, 4 * MIB);
+    try (Region file = other.open(striped, homes.layout(striped), true)) {
+      for (int i = 0; i < 5; i++) {
+        others.write(file, (long) i * MIB, block(i));
+      }
+
+      assertThat(file.stat().allocatedBytes()).isEqualTo(5L * MIB);
+    }
+  }
+
+  @Test
   void whoKnowsTheOldLayoutFindsTheNewPart() {
     appendBlocks(0, 10);
     try (Region reader = other.open(inode, ONE, false);

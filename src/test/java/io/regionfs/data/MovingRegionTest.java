@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -105,6 +106,7 @@ class MovingRegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithAtomicsOfTheDevice extends WhileItMoves {
     WithAtomicsOfTheDevice() throws IOException {
       super(Atomics.DEVICE);
@@ -112,6 +114,7 @@ class MovingRegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithoutAtomics extends WhileItMoves {
     WithoutAtomics() throws IOException {
       super(Atomics.NONE);

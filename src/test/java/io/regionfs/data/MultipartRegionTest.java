@@ -21,6 +21,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A file whose bytes are on three hosts. */
@@ -115,6 +116,22 @@ class MultipartRegionTest {
     for (var host : STRIPES.hosts()) {
       assertThat(one.stat(inode, host).allocatedBytes()).isEqualTo(10L * STRIPE);
     }
+  }
+
+  @Test
+  void aFileThatGrowsInSequenceAsksForManyStripesAtOnceAndKeepsOnlyItsOwn() {
+    var calls =
+        homes.cluster.network.record(
+            call -> call.request().getHome().hasExpose() || call.request().getHome().hasTruncate());
+    byte[] all = RegionBytes.pattern(120 * STRIPE, 1);
+    int step = all.length / 32;
+    for (int at = 0; at < all.length; at += step) {
+      others.write(elsewhere, at, Arrays.copyOfRange(all, at, at + step));
+    }
+
+    assertThat(calls).hasSizeLessThanOrEqualTo(3 * 8);
+    assertThat(elsewhere.finalStat().allocatedBytes()).isEqualTo(all.length);
+    assertThat(ones.read(atOne, 0, all.length)).isEqualTo(all);
   }
 
   @Test
@@ -221,6 +238,7 @@ class MultipartRegionTest {
   private record Change(String name, Runnable action, byte[] after) {}
 
   @Test
+  @Tag("slow")
   void aChangeOfAHostThatDiesHappensWholeOrNotAtAll() {
     byte[] before = RegionBytes.pattern(4 * STRIPE + 100, 1);
     byte[] data = RegionBytes.pattern(3 * STRIPE + 200, 2);

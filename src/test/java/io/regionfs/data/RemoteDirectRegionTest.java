@@ -4,6 +4,7 @@ import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.soft.SeatedDevice;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 
 /** Regions of another host that its kernel uses too, with each kind of atomics. */
 @SuppressWarnings("MustBeClosedChecker") // each test closes its device
@@ -32,6 +33,7 @@ class RemoteDirectRegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithAtomicsOfTheDevice extends UsedAtHome {
     WithAtomicsOfTheDevice() {
       super(new SeatedDevice(Atomics.DEVICE));
@@ -39,6 +41,7 @@ class RemoteDirectRegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithoutAtomics extends UsedAtHome {
     WithoutAtomics() {
       super(new SeatedDevice(Atomics.NONE));

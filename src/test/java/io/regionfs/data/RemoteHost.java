@@ -8,6 +8,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.RegionStat;
 import io.regionfs.model.Seal;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
@@ -154,24 +155,12 @@ public final class RemoteHost implements AutoCloseable {
   private Attributes file(InodeId inode) {
     Instant time = Instant.EPOCH;
     return new Attributes(
-        inode,
-        FileType.FILE,
-        0644,
-        0,
-        0,
+        new Attributes.Identity(inode, FileType.FILE, 0, inode.value(), time),
+        new Attributes.Access(0644, 0, 0, false),
         1,
-        0,
-        0,
+        new RegionStat(0, 0, time, time),
         time,
-        time,
-        time,
-        time,
-        true,
-        false,
-        0,
-        Layout.plain(id),
-        Seal.NONE,
-        inode.value());
+        new Attributes.Storage(Layout.plain(id), Seal.NONE, true));
   }
 
   private Metadata metadata() {

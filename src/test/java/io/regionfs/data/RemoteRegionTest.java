@@ -3,6 +3,7 @@ package io.regionfs.data;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.soft.SeatedDevice;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 
 /** Regions of another host, over the fabric of a device with each kind of atomics. */
 @SuppressWarnings("MustBeClosedChecker") // each test closes its device
@@ -15,6 +16,7 @@ class RemoteRegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithAtomicsOfTheDevice extends RemoteRegionsFixture {
     WithAtomicsOfTheDevice() {
       super(new SeatedDevice(Atomics.DEVICE));

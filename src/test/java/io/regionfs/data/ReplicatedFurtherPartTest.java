@@ -14,6 +14,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -61,6 +62,7 @@ class ReplicatedFurtherPartTest {
    */
   @ParameterizedTest
   @CsvSource({"2,0,append", "2,2,append", "2,2,lease", "3,2,write", "3,2,fallocate"})
+  @Tag("slow")
   void allPartsKeepTheirReplicas(int wanted, int lessMib, String how) {
     makeFile(wanted, lessMib);
     NodeId idle =

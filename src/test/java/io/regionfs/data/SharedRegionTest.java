@@ -17,6 +17,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 
 /**
  * One region that its home and two other hosts change at once, with each kind of atomics, and with
@@ -146,6 +147,7 @@ class SharedRegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithAtomicsOfTheDeviceThatOneHostLacks extends OfThreeHosts {
     WithAtomicsOfTheDeviceThatOneHostLacks() throws IOException {
       super(new SeatedDevice(Atomics.DEVICE), Atomics.NONE);
@@ -167,6 +169,7 @@ class SharedRegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithAtomicsOfTheDeviceBesideTheKernel extends OfThreeHosts {
     WithAtomicsOfTheDeviceBesideTheKernel() throws IOException {
       super(new SeatedDevice(Atomics.DEVICE), Atomics.NONE, Kernel.THERE);
@@ -181,6 +184,7 @@ class SharedRegionTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithAtomicsOfTheDeviceWhileTheKernelComesAndGoes extends OfThreeHosts {
     WithAtomicsOfTheDeviceWhileTheKernelComesAndGoes() throws IOException {
       super(new SeatedDevice(Atomics.DEVICE), Atomics.NONE, Kernel.COMING_AND_GOING);

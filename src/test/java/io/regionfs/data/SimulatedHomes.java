@@ -2,11 +2,11 @@ package io.regionfs.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import io.regionfs.client.Transports;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.NewInode;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FileType;
@@ -114,8 +114,9 @@ final class SimulatedHomes implements AutoCloseable {
   InodeId declare(Layout layout) {
     Name name = Name.of("file" + ++files);
     NewInode file =
-        new NewInode(
-            InodeId.ROOT, name, FileType.FILE, 0666, 0, 0, 0, ByteString.EMPTY, ONE, true, true);
+        new NewInode(InodeId.ROOT, name, FileType.FILE, 0666, new Caller(0, 0, 0))
+            .home(ONE)
+            .opened(true);
     InodeId inode =
         host(layout.home()).metadata().create(file.at(layout.withWanted(1), "", "")).inode();
     if (layout.wanted() > 1) {

@@ -7,8 +7,10 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
+import io.regionfs.proto.AskLoad;
 import io.regionfs.proto.Attached;
 import io.regionfs.proto.BeginPart;
+import io.regionfs.proto.Borrow;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.ChangeWord;
 import io.regionfs.proto.CheckAllowances;
@@ -161,6 +163,8 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setDescribe(Ping.getDefaultInstance()),
             HomeCallSender.to(1).setSeek(Seek.getDefaultInstance()),
             HomeCallSender.to(1).setReturnLoan(1),
+            HomeCallSender.to(1).setBorrow(Borrow.newBuilder().addInodes(1).setOpening(true)),
+            HomeCallSender.to(1).setLoad(AskLoad.getDefaultInstance()),
             HomeCallSender.to(1).setFindMissing(InodeList.newBuilder().addInodes(2)),
             HomeCallSender.to(1).setReadFiles(ReadFiles.newBuilder().addInodes(1)));
     for (HomeCall.Builder question : questions) {

@@ -68,17 +68,12 @@ class AcquiredMetadataTest extends MetadataContract {
     for (int i = 0; i < 2; i++) {
       first.create(
           new NewInode(
-              top,
-              Name.of("passing"),
-              FileType.SYMLINK,
-              0777,
-              0,
-              0,
-              0,
-              ByteString.copyFromUtf8("target"),
-              NodeId.NONE,
-              false,
-              false));
+                  top,
+                  Name.of("passing"),
+                  FileType.SYMLINK,
+                  0777,
+                  new io.regionfs.model.Caller(0, 0, 0))
+              .target(ByteString.copyFromUtf8("target")));
       first.unlink(top, Name.of("passing"));
     }
     assertThat(hosts.get(0).local.holds(top)).isTrue();

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
  */
 class DelegationModelTest extends DelegationScript {
   private static final int CALLS =
-      Integer.getInteger("regionfs.model.calls", Rounds.of(1_500, 15_000));
+      Integer.getInteger("regionfs.model.calls", Rounds.of(400, 1_500, 15_000));
   private static final int KILLS = Integer.getInteger("regionfs.model.kills", 300);
   private static final int NODES = 3;
   private static final int NAMES = 4;

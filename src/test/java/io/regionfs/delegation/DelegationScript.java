@@ -2,7 +2,6 @@ package io.regionfs.delegation;
 
 import static io.regionfs.simulation.SimulatedCluster.SEED;
 
-import com.google.protobuf.ByteString;
 import io.regionfs.data.Region;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.NewInode;
@@ -84,8 +83,8 @@ abstract class DelegationScript {
     NodeId home = type == FileType.FILE ? node.id() : NodeId.NONE;
     return node.metadata()
         .create(
-            new NewInode(
-                parent, Name.of(name), type, 0755, 0, 7, 8, ByteString.EMPTY, home, false, false));
+            new NewInode(parent, Name.of(name), type, 0755, new io.regionfs.model.Caller(7, 8, 0))
+                .home(home));
   }
 
   static InodeId mkdir(NodeHost node, InodeId parent, String name) {
@@ -100,17 +99,9 @@ abstract class DelegationScript {
   static InodeId openFile(NodeHost node, InodeId parent, String name, NodeId home) {
     NewInode file =
         new NewInode(
-            parent,
-            Name.of(name),
-            FileType.FILE,
-            0644,
-            0,
-            7,
-            8,
-            ByteString.EMPTY,
-            home,
-            true,
-            true);
+                parent, Name.of(name), FileType.FILE, 0644, new io.regionfs.model.Caller(7, 8, 0))
+            .home(home)
+            .opened(true);
     return node.metadata().create(file).inode();
   }
 

@@ -15,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -145,6 +146,7 @@ class LocalWorkTest extends DelegationScript {
     home.metadata().setExporter(exported, new io.regionfs.model.Exporter(1, 1));
     cluster.pass(Duration.ofSeconds(1));
     assertWorksAlone(directory, directory);
+    worker.metadata().sync(); // its journal may still be waiting to be sent again
     home.stop();
     cluster.pass(Duration.ofMillis(100));
 
@@ -172,6 +174,7 @@ class LocalWorkTest extends DelegationScript {
   }
 
   @Test
+  @Tag("slow")
   void aLargeDirectoryComesAsItIsUsed() {
     int files = 10_000;
     for (int i = 0; i < files; i++) {

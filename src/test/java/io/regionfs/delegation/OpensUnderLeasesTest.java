@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** File systems of several nodes that open files under leases. */
@@ -285,6 +286,7 @@ class OpensUnderLeasesTest extends DelegationScript {
 
   /** Threads of three nodes open, remove and replace the same files, while leaders change. */
   @Test
+  @Tag("slow")
   void noOpenFileDisappearsAndNoClosedOneStays() {
     List<InodeId> directories = new ArrayList<>();
     for (int i = 0; i < 3; i++) {

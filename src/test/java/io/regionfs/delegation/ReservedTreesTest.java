@@ -172,20 +172,10 @@ class ReservedTreesTest extends DelegationScript {
             ? lost.metadata()
                 .create(
                     new NewInode(
-                        own,
-                        null,
-                        FileType.FILE,
-                        0644,
-                        0,
-                        7,
-                        8,
-                        ByteString.EMPTY,
-                        lost.id(),
-                        true,
-                        true,
-                        null,
-                        0,
-                        true))
+                            own, null, FileType.FILE, 0644, new io.regionfs.model.Caller(7, 8, 0))
+                        .home(lost.id())
+                        .linkable(true)
+                        .opened(true))
                 .inode()
             : file(lost, shared, "source");
     beginWork(false);
@@ -216,17 +206,12 @@ class ReservedTreesTest extends DelegationScript {
         .metadata()
         .create(
             new NewInode(
-                links,
-                Name.of("current"),
-                FileType.SYMLINK,
-                0777,
-                0,
-                7,
-                8,
-                ByteString.copyFromUtf8("../shared"),
-                NodeId.NONE,
-                false,
-                false));
+                    links,
+                    Name.of("current"),
+                    FileType.SYMLINK,
+                    0777,
+                    new io.regionfs.model.Caller(7, 8, 0))
+                .target(ByteString.copyFromUtf8("../shared")));
     cluster.pass(Duration.ofSeconds(3));
     acquire(lost, links);
     lost.kill();

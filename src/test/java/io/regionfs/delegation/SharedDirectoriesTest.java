@@ -20,12 +20,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Threads of several nodes change the same directories at the same time, and directories go from
  * node to node. Each thread has names of its own, so it knows what must be there.
  */
+@Tag("slow")
 class SharedDirectoriesTest extends DelegationScript {
   private static final int CALLS = Integer.getInteger("regionfs.shared.calls", 1_000);
   private static final int NODES = 3;

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What a host knows of a directory in which another one keeps changing names. */
@@ -63,6 +64,7 @@ class BusyDirectoryTest {
   }
 
   @Test
+  @Tag("slow")
   void lookupsBringLeasesAlsoInADirectoryThatIsTooLargeToBeListed() {
     var maker = cluster.add(64 << 20).files();
     InodeId large = maker.makeDirectory(ROOT, Name.of("large"), 0755, CALLER).inode();

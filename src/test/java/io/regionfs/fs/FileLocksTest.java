@@ -147,13 +147,14 @@ class FileLocksTest {
   }
 
   @Test
-  void aRequestThatProvesACloseEndsItsLocksAtOnce() {
+  void anOwnersFirstRequestNamesTheFilesThatMayBeClosed() {
     LockRequest request = posix(1, Kind.EXCLUSIVE, 0, 9);
     try (OpenFile closed = one.open(inode, O_RDWR, Files.CALLER)) {
       closed.lock(request, false);
-      here.endFormerOwner(request, () -> true);
-      assertThat(isFree()).isTrue();
+      assertThat(here.formerOwners(posix(2, Kind.EXCLUSIVE, 0, 9))).isEmpty();
+      assertThat(here.formerOwners(request)).hasSize(1);
       here.lock(request, false);
+      assertThat(here.formerOwners(request)).isEmpty();
     }
     assertThat(isFree()).isFalse();
   }

@@ -37,6 +37,9 @@ class HomeChoiceTest {
             getClass().getClassLoader(),
             new Class<?>[] {Metadata.class},
             (proxy, method, arguments) -> {
+              if (method.getName().equals("distrustRecentNodes")) {
+                return null;
+              }
               assertThat(method.getName()).isEqualTo("recentNodes");
               calls.incrementAndGet();
               List<ClusterNode> listed = List.copyOf(nodes);

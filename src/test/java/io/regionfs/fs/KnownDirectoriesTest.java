@@ -7,7 +7,10 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.RegionStat;
+import io.regionfs.model.Seal;
 import io.regionfs.threads.SystemEnvironment;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
@@ -22,7 +25,12 @@ class KnownDirectoriesTest {
   private static Attributes attributes(InodeId inode, FileType type) {
     Instant time = Instant.EPOCH;
     return new Attributes(
-        inode, type, 0755, 1, 2, 2, 0, 0, time, time, time, time, NodeId.NONE, false, false);
+        new Attributes.Identity(inode, type, 0, inode.value(), time),
+        new Attributes.Access(0755, 1, 2, false),
+        2,
+        new RegionStat(0, 0, time, time),
+        time,
+        new Attributes.Storage(Layout.plain(NodeId.NONE), Seal.NONE, false));
   }
 
   private void lookUp(InodeId inode) {

@@ -56,6 +56,12 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
     node.onForget(this);
   }
 
+  /** The node then drops no page in the background, so the test decides the order. */
+  @Override
+  public boolean hasCurrentPages(InodeId asked) {
+    return true;
+  }
+
   byte load(long offset) {
     while (true) {
       bring(offset / PAGE);

@@ -30,6 +30,7 @@ import java.net.InetAddress;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Two hosts that reach each other's memory over soft verbs, with each kind of atomics. */
@@ -187,6 +188,7 @@ class RemoteFileSystemTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithAtomicsOfTheDevice extends TwoHosts {
     WithAtomicsOfTheDevice() throws IOException {
       super(Atomics.DEVICE);
@@ -194,6 +196,7 @@ class RemoteFileSystemTest {
   }
 
   @Nested
+  @Tag("slow")
   class WithoutAtomics extends TwoHosts {
     WithoutAtomics() throws IOException {
       super(Atomics.NONE);

@@ -10,6 +10,7 @@ import io.regionfs.model.InodeId;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -263,6 +264,7 @@ abstract class SharedPagesContract extends ClusterContract {
   }
 
   @Test
+  @Tag("slow")
   void moreIsMappedThanThereIsMemoryToRemember() {
     int pages = 2048;
     InodeId inode = fileOf(PAGE);

@@ -52,8 +52,7 @@ public final class TestService implements AutoCloseable {
       throws IOException {
     this.transport = transport;
     Replica replica = new Replica();
-    service =
-        new MetadataService(SystemEnvironment.ofProcess(), OPTIONS, replica, new LocalLog(replica));
+    service = LocalLog.service(SystemEnvironment.ofProcess(), OPTIONS, replica);
     server = transport.serve(loopback(0), service);
     this.one = new Host(one);
     this.two = new Host(two);

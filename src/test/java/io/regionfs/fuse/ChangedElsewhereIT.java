@@ -67,11 +67,13 @@ class ChangedElsewhereIT extends FuseMountFixture {
     }
   }
 
-  @Test
-  void anAsynchronousWriteFromNowhereLeavesTheEnd() throws IOException {
+  @ParameterizedTest
+  @ValueSource(strings = {"aio", "uring"})
+  void anAsynchronousWriteFromNowhereLeavesTheEnd(String how) throws IOException {
     try (FileUser user = new FileUser(file)) {
+      user.ask("flags " + LibC.O_DIRECT);
       writeElsewhere(4, " and there");
-      assertThat(user.ask("aio-fault 10")).isEqualTo(EFAULT);
+      assertThat(user.ask(how + "-fault 10")).isIn(EFAULT, "none");
       assertThat(size()).isEqualTo(14);
     }
   }

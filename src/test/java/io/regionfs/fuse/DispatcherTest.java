@@ -482,7 +482,7 @@ class DispatcherTest {
     long seed = System.nanoTime();
     System.out.println("seed " + seed);
     Random random = new Random(seed);
-    for (int i = 0; i < Rounds.of(5_000, 100_000); i++) {
+    for (int i = 0; i < Rounds.of(1_000, 5_000, 100_000); i++) {
       byte[] body = new byte[random.nextInt(random.nextBoolean() ? 8 : 120)];
       random.nextBytes(body);
       if (random.nextBoolean()) {

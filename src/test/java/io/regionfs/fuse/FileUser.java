@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+import io.regionfs.posix.LibC;
 import java.io.BufferedReader;
 import java.io.BufferedWriter;
 import java.io.IOException;
@@ -13,14 +14,14 @@ import java.nio.file.Path;
  * A process that has a file open and uses it as it is told, in the ways that are neither read(2),
  * write(2) nor a mapping.
  */
-final class FileUser implements AutoCloseable {
+public final class FileUser implements AutoCloseable {
   private static final String PROGRAM =
       """
       import ctypes, fcntl, mmap, os, struct, sys
       libc = ctypes.CDLL(None, use_errno=True)
       call = libc.syscall
       call.restype = ctypes.c_long
-      f = os.open(sys.argv[1], os.O_RDWR)
+      f = os.open(sys.argv[1], int(sys.argv[2]))
       data = ctypes.create_string_buffer(b'x' * 8)
       out, taken, ring = os.memfd_create('out'), 0, None
 
@@ -59,6 +60,7 @@ final class FileUser implements AutoCloseable {
           if what == 'aio': return by_aio(n[0], ctypes.addressof(data))
           if what == 'aio-fault': return by_aio(n[0], 4096)
           if what == 'uring': return by_uring(23, n[0], ctypes.addressof(data), 8)
+          if what == 'uring-fault': return by_uring(23, n[0], 4096, 8)
           if what == 'uring-truncate': return by_uring(55, n[0], 0, 0)
           if what == 'truncate': return os.ftruncate(f, n[0])
           if what == 'flags': return fcntl.fcntl(f, fcntl.F_SETFL, n[0])
@@ -81,8 +83,12 @@ final class FileUser implements AutoCloseable {
   private final BufferedReader out;
 
   FileUser(Path file) throws IOException {
+    this(file, LibC.O_RDWR);
+  }
+
+  public FileUser(Path file, int flags) throws IOException {
     process =
-        new ProcessBuilder("python3", "-c", PROGRAM, file.toString())
+        new ProcessBuilder("python3", "-c", PROGRAM, file.toString(), String.valueOf(flags))
             .redirectErrorStream(true)
             .start();
     in =
@@ -97,7 +103,7 @@ final class FileUser implements AutoCloseable {
   }
 
   /** What the program says of a command: a result, or minus an errno. */
-  String ask(String command) {
+  public String ask(String command) {
     try {
       in.write(command + "\n");
       in.flush();

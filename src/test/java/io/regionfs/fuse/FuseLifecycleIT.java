@@ -232,6 +232,14 @@ class FuseLifecycleIT extends FuseMountFixture {
     assertRefused(file, "not a directory");
     assertRefused(directory, "not empty");
     FuseOptions over = options().withNonEmpty(true).withMountOptions(List.of("ro"));
+    FuseOptions unknown = over.withMountOptions(List.of("nonsense"));
+    assertThatThrownBy(
+            () -> {
+              try (FuseMount made = FuseMount.mount(directory, fileSystem, unknown)) {
+                assertThat(made).isNull();
+              }
+            })
+        .hasMessageContainingAll("cannot mount on", "fuse: unknown option", "nonsense");
     try (FuseMount readOnly = FuseMount.mount(directory, fileSystem, over)) {
       assertThat(readOnly.threads()).isPositive();
       assertThat(shell.run("cd " + directory + "; touch x").output()).contains("Read-only");

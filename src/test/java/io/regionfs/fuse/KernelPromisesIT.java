@@ -140,6 +140,7 @@ class KernelPromisesIT {
     session.handshake(new InitReply(host.fileSystem(), FuseOptions.defaults(), false));
     gate = new Gate(session.channel());
     caches = new KernelCaches(host.fileSystem(), gate, now::get); // nothing is late
+    caches.use(session.agreement().features());
     caches.begin();
     dispatcher =
         new Dispatcher(
@@ -261,7 +262,9 @@ class KernelPromisesIT {
   void aNameChangesWhileAProgramHoldsTheLock() throws Exception {
     LeasedHost.assumeThatTheKernelKeepsNames();
     MountShell shell = new MountShell(directory);
+    caches.mountedAt(directory);
     shell.sh("touch f; stat f");
+    now.addAndGet(TimeUnit.MILLISECONDS.toNanos(150)); // the kernel has received the name
     CompletableFuture<MountShell.Result> making = held(Opcode.LOOKUP, shell, "mkdir d");
     other.fileSystem().unlink(InodeId.ROOT, Name.of("f"));
     gate.open.countDown();

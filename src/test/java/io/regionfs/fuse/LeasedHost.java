@@ -8,6 +8,8 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -54,16 +56,15 @@ public final class LeasedHost implements InvocationHandler {
 
   /** For tests of what it does with names; others it may not keep. */
   static void assumeThatTheKernelKeepsNames() {
-    String[] version = System.getProperty("os.version").split("[^0-9]+", 3);
-    int major = Integer.parseInt(version[0]);
     assumeTrue(
-        major > 6 || (major == 6 && Integer.parseInt(version[1]) >= 16),
-        "skipped: this kernel cannot forget names (Linux 6.16 can)");
+        HostFeatures.ofThisProcess().has(HostFeature.EXPIRE_ONLY),
+        "skipped: this kernel may not cache entries");
   }
 
   public volatile long leaseNanos = 20_000_000_000L;
   private volatile FileSystem.@Nullable ForgetListener listener;
   private final Map<String, AtomicInteger> calls = new ConcurrentHashMap<>();
+  private final Map<Name, Runnable> beforeLookups = new ConcurrentHashMap<>();
   private final Shared shared;
 
   private LeasedHost(Shared shared) {
@@ -74,6 +75,11 @@ public final class LeasedHost implements InvocationHandler {
     return (FileSystem)
         Proxy.newProxyInstance(
             getClass().getClassLoader(), new Class<?>[] {FileSystem.class}, this);
+  }
+
+  /** Runs once, when this name is next looked up. */
+  void beforeLookup(String name, Runnable change) {
+    beforeLookups.put(Name.of(name), change);
   }
 
   /** Who keeps what it was told. */
@@ -107,6 +113,7 @@ public final class LeasedHost implements InvocationHandler {
       case "newBuffer", "forgotten" -> {
         return call(method, given);
       }
+      case "lookup" -> Optional.ofNullable(beforeLookups.remove(given[1])).ifPresent(Runnable::run);
       case "leasedNanos" -> {
         synchronized (shared) {
           return shared.writers.containsKey(given[0]) ? 0 : leaseNanos;

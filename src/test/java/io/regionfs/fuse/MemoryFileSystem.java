@@ -21,7 +21,8 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.RegionStat;
-import io.regionfs.posix.KernelRelease;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -463,7 +464,7 @@ public class MemoryFileSystem implements FileSystem {
     /** Only kernels before 6.6 cache these files. On others, no size notice disturbs a test. */
     @Override
     public RegionStat stat() {
-      return KernelRelease.parse(System.getProperty("os.version")).orElseThrow().isAtLeast(6, 6)
+      return HostFeatures.ofThisProcess().has(HostFeature.DIRECT_MMAP)
           ? OpenFile.super.stat()
           : new RegionStat(inode.bytes.size(), 0, Instant.EPOCH, Instant.EPOCH);
     }

@@ -5,6 +5,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
+import io.regionfs.model.RegionStat;
 import io.regionfs.model.Seal;
 import java.time.Instant;
 import java.util.HashMap;
@@ -74,24 +75,16 @@ final class MemoryInode {
     boolean file = type == FileType.FILE;
     Instant written = file && bytes.changed().isAfter(mtime) && opens >= 0 ? writtenAt() : mtime;
     return new Attributes(
-        id,
-        type,
-        mode,
-        uid,
-        gid,
+        new Attributes.Identity(id, type, device, id.value(), born),
+        new Attributes.Access(mode, uid, gid, false),
         links,
-        file ? bytes.size() : target.length,
-        bytes.allocatedBytes(),
+        new RegionStat(
+            file ? bytes.size() : target.length,
+            bytes.allocatedBytes(),
+            written,
+            ctime.isAfter(written) ? ctime : written),
         atime,
-        written,
-        ctime.isAfter(written) ? ctime : written,
-        born,
-        false,
-        false,
-        device,
-        Layout.NONE,
-        Seal.NONE,
-        id.value());
+        new Attributes.Storage(Layout.NONE, Seal.NONE, false));
   }
 
   /** When bytes last changed, unless utimens came later. */

@@ -108,6 +108,23 @@ class LeaderSearchTest {
   }
 
   @Test
+  void anIdleClientFindsAServiceWhoseReplicasHaveAllBeenReplaced() {
+    CurrentReplicas current = new CurrentReplicas();
+    try (Replicas first = Replicas.at(addresses().subList(0, 1), current, transport);
+        MetadataClient idle =
+            new MetadataClient(
+                SystemEnvironment.ofProcess(),
+                first,
+                new MetadataClientOptions(PATIENCE, PATIENCE))) {
+      lead(2, 5);
+      replicas.get(0).close();
+      current.learn(List.of(Messages.text(replicas.get(2).address())));
+      idle.attributes(InodeId.ROOT);
+      assertThat(replicas.get(2).requests).isNotEmpty();
+    }
+  }
+
+  @Test
   void aHintLeadsToTheLeaderAndIsRemembered() {
     lead(2, 5, 0, 1);
     ask();

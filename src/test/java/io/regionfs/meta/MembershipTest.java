@@ -59,7 +59,7 @@ class MembershipTest implements Membership.Listener {
     Replica replica = new Replica();
     MetadataOptions options = new MetadataOptions("test", "here", Duration.ofSeconds(10));
     try (var transport = new LocalTransport();
-        var service = new MetadataService(environment, options, replica, new LocalLog(replica));
+        var service = LocalLog.service(environment, options, replica);
         var server = transport.serve(ANY_PORT, (request, to) -> handle(service, request, to));
         var client = transport.client(server.address());
         var metadata =
@@ -79,7 +79,7 @@ class MembershipTest implements Membership.Listener {
     Replica replica = new Replica();
     MetadataOptions options = new MetadataOptions("test", "here", Duration.ofSeconds(10));
     try (var transport = new LocalTransport();
-        var service = new MetadataService(environment, options, replica, new LocalLog(replica));
+        var service = LocalLog.service(environment, options, replica);
         var server =
             transport.serve(
                 ANY_PORT,

@@ -3,17 +3,16 @@ package io.regionfs.meta;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.protobuf.ByteString;
 import io.regionfs.metaserver.LocalLog;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.metaserver.MetadataService;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.model.NodeId;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.ExpireNode;
 import io.regionfs.proto.Operation;
@@ -51,7 +50,7 @@ class MetadataClientTest {
 
   private final Replica replica = new Replica();
   private final MetadataService service =
-      new MetadataService(SystemEnvironment.ofProcess(), OPTIONS, replica, new LocalLog(replica));
+      LocalLog.service(SystemEnvironment.ofProcess(), OPTIONS, replica);
 
   @AfterEach
   void close() {
@@ -109,18 +108,7 @@ class MetadataClientTest {
   }
 
   private static NewInode file(String name) {
-    return new NewInode(
-        InodeId.ROOT,
-        Name.of(name),
-        FileType.FILE,
-        0644,
-        0,
-        0,
-        0,
-        ByteString.EMPTY,
-        NodeId.NONE,
-        false,
-        false);
+    return new NewInode(InodeId.ROOT, Name.of(name), FileType.FILE, 0644, new Caller(0, 0, 0));
   }
 
   @Test

@@ -14,6 +14,7 @@ import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.TimeChange;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
@@ -42,6 +43,7 @@ import java.util.function.Supplier;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -167,8 +169,9 @@ public abstract class MetadataContract {
   }
 
   private NewInode file(String name, boolean open, boolean write) {
-    return new NewInode(
-        top, Name.of(name), FileType.FILE, 0644, 0, 7, 8, ByteString.EMPTY, a.id(), open, write);
+    NewInode file =
+        new NewInode(top, Name.of(name), FileType.FILE, 0644, new Caller(7, 8, 0)).home(a.id());
+    return open ? file.opened(write) : file;
   }
 
   private Attributes make(String name) {
@@ -188,18 +191,7 @@ public abstract class MetadataContract {
 
   private Attributes makeDirectory(InodeId parent, String name) {
     return a.metadata.create(
-        new NewInode(
-            parent,
-            Name.of(name),
-            FileType.DIRECTORY,
-            0755,
-            0,
-            7,
-            8,
-            ByteString.EMPTY,
-            NodeId.NONE,
-            false,
-            false));
+        new NewInode(parent, Name.of(name), FileType.DIRECTORY, 0755, new Caller(7, 8, 0)));
   }
 
   private static void refused(Errno errno, ThrowingCallable call) {
@@ -239,18 +231,8 @@ public abstract class MetadataContract {
     byte[] target = {'.', '.', '/', (byte) 0xff, 1};
     Attributes made =
         a.metadata.create(
-            new NewInode(
-                top,
-                Name.of("s"),
-                FileType.SYMLINK,
-                0777,
-                0,
-                0,
-                0,
-                ByteString.copyFrom(target),
-                NodeId.NONE,
-                false,
-                false));
+            new NewInode(top, Name.of("s"), FileType.SYMLINK, 0777, new Caller(0, 0, 0))
+                .target(ByteString.copyFrom(target)));
     assertThat(made.size()).isEqualTo(target.length);
     assertThat(b.metadata.readLink(b.metadata.lookup(top, Name.of("s")).inode())).isEqualTo(target);
     refused(Errno.EINVAL, () -> b.metadata.readLink(top));
@@ -311,18 +293,8 @@ public abstract class MetadataContract {
 
   private Attributes makeIn(Host host, InodeId directory, String name, int owner) {
     return host.metadata.create(
-        new NewInode(
-            directory,
-            Name.of(name),
-            FileType.FILE,
-            0644,
-            0,
-            owner,
-            8,
-            ByteString.EMPTY,
-            host.id(),
-            false,
-            false));
+        new NewInode(directory, Name.of(name), FileType.FILE, 0644, new Caller(owner, 8, 0))
+            .home(host.id()));
   }
 
   @Test
@@ -554,6 +526,7 @@ public abstract class MetadataContract {
   }
 
   @Test
+  @Tag("slow")
   void aCallThatWaitsCanBeInterruptedOrGiveUp() {
     server.close();
     Thread.currentThread().interrupt();

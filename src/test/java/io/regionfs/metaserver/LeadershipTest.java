@@ -3,7 +3,8 @@ package io.regionfs.metaserver;
 import static io.regionfs.metaserver.state.Tree.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.log.LogFullException;
+import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.Errno;

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.metaserver.log.ReplicatedLog;
 import io.regionfs.metaserver.state.Replica;
 
 class LocalLogTest extends ReplicatedLogContract {

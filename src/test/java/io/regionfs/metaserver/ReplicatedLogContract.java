@@ -4,7 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
-import io.regionfs.metaserver.ReplicatedLog.Leadership;
+import io.regionfs.metaserver.log.ReplicatedLog;
+import io.regionfs.metaserver.log.ReplicatedLog.Leadership;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.metaserver.state.Tree;

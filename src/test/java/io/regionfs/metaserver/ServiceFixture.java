@@ -4,6 +4,7 @@ import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
+import io.regionfs.metaserver.log.ReplicatedLog;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.FakeHeap;

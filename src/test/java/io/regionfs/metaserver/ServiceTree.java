@@ -1,6 +1,5 @@
 package io.regionfs.metaserver;
 
-import com.google.protobuf.ByteString;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.MetadataClient;
@@ -9,6 +8,7 @@ import io.regionfs.meta.NewInode;
 import io.regionfs.meta.Requester;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.AttributeChange;
+import io.regionfs.model.Caller;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -71,21 +71,9 @@ final class ServiceTree implements AutoCloseable {
       InodeId parent, String name, FileType type, int mode, int uid, int gid, int device) {
     return metadata
         .create(
-            new NewInode(
-                parent,
-                Name.of(name),
-                type,
-                mode,
-                0,
-                uid,
-                gid,
-                ByteString.EMPTY,
-                type == FileType.FILE ? new NodeId(1) : NodeId.NONE,
-                false,
-                false,
-                null,
-                device,
-                false))
+            new NewInode(parent, Name.of(name), type, mode, new Caller(uid, gid, 0))
+                .home(type == FileType.FILE ? new NodeId(1) : NodeId.NONE)
+                .device(device))
         .inode();
   }
 

@@ -11,6 +11,15 @@ class HeapLimitTest {
   private final HeapLimit limit = heap.limit;
 
   @Test
+  void aLargeAdditionIsRefusedAheadWithTheHeapThatItNeeds() {
+    heap.live = 10 * MIB;
+    heap.oldGarbage = 40 * MIB;
+    assertThat(limit.refusalOf(45 * MIB)).isEmpty();
+    assertThat(limit.refusalOf(100 * MIB)).contains("100 MiB", "-Xmx201m");
+    assertThat(limit.isFull()).isFalse();
+  }
+
+  @Test
   void refusesNearSixtyPercentAfterFewCollections() {
     long kibibytes = 0;
     while (limit.admits(1024)) {

@@ -3,6 +3,7 @@ package io.regionfs.monitor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.Json;
+import io.regionfs.admin.ManualDeployment;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.FileLayouts;
@@ -65,7 +66,8 @@ class TroublesTest {
 
   private static List<String> texts(
       List<Host> hosts, @Nullable HurtFiles files, NodeStatus.Service service) {
-    List<NodeStatus.Trouble> found = new Troubles("10.0.0.1:7470").of(hosts, files, service);
+    List<NodeStatus.Trouble> found =
+        new Troubles(new ManualDeployment(null)).of(hosts, files, service);
     assertThat(found).allSatisfy(one -> assertThat(one.cure()).isNotEmpty());
     return found.stream().map(one -> one.host() + ": " + one.text()).toList();
   }

@@ -37,6 +37,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -149,6 +150,7 @@ class ReplicatedJournalTest {
   }
 
   @Test
+  @Tag("slow")
   void noCallOfAProgramWaitsForACommit() throws Exception {
     int files = 1500; // more than one round of the ring
     start(2, 2, 1);
@@ -346,6 +348,7 @@ class ReplicatedJournalTest {
   }
 
   @Test
+  @Tag("slow")
   void aPrimaryThatIsOnlyCutOffFromTheServiceIsFenced() throws Exception {
     start(2, 2, 2);
     NodeHost backup = cluster.nodes.get(1);

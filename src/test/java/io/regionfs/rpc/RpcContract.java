@@ -14,6 +14,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.SetXattr;
 import io.regionfs.rpc.RpcException.Outcome;
+import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -41,6 +42,7 @@ import org.junit.jupiter.api.Timeout;
 public abstract class RpcContract {
   protected static final Duration LONG = Duration.ofSeconds(60);
   private static final Duration SHORT = Duration.ofMillis(200);
+  private static final int CALLS_OF_A_THREAD = Rounds.of(50, 400, 400);
 
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private RpcTransport transport;
@@ -136,7 +138,7 @@ public abstract class RpcContract {
   }
 
   /**
-   * Forty threads with 400 calls each; every reply has to be the right one.
+   * Forty threads with many calls each; every reply has to be the right one.
    *
    * @param payloadBytes by the number of the call in its thread
    */
@@ -148,14 +150,14 @@ public abstract class RpcContract {
       callers.add(start(() -> callMany(client, base, payloadBytes)));
     }
     for (Future<Integer> caller : callers) {
-      assertThat(caller.get()).isEqualTo(400);
+      assertThat(caller.get()).isEqualTo(CALLS_OF_A_THREAD);
     }
   }
 
   private static int callMany(RpcClient client, long base, IntUnaryOperator payloadBytes)
       throws Exception {
     int right = 0;
-    for (int i = 0; i < 400; i++) {
+    for (int i = 0; i < CALLS_OF_A_THREAD; i++) {
       Request request = request(base + i, randomBytes(base + i, payloadBytes.applyAsInt(i)));
       right += client.call(request, LONG).equals(echoOf(request)) ? 1 : 0;
     }
@@ -182,10 +184,17 @@ public abstract class RpcContract {
     }
   }
 
+  private static void echoOnlyEven(Request request, RpcResponder responder) {
+    if (request.getSequence() % 2 == 0) {
+      echo(request, responder);
+    }
+  }
+
   @Test
   void aHandlerThatNeverAnswersCostsTheCallerItsDeadline() throws Exception {
-    try (RpcServer server = transport.serve(anyPort(), (request, responder) -> {});
+    try (RpcServer server = transport.serve(anyPort(), RpcContract::echoOnlyEven);
         RpcClient client = transport.client(server.address())) {
+      assertThat(client.call(request(2), LONG).getDetail()).as("connected").isEqualTo("2");
       RpcException failure = failureOf(client, request(1), SHORT);
       assertThat(failure.outcome()).isEqualTo(Outcome.UNKNOWN);
     }
@@ -193,13 +202,7 @@ public abstract class RpcContract {
 
   @Test
   void moreUnansweredCallsThanAConnectionHoldsAllEndAtTheirDeadlines() throws Exception {
-    RpcHandler onlyEven =
-        (request, responder) -> {
-          if (request.getSequence() % 2 == 0) {
-            echo(request, responder);
-          }
-        };
-    try (RpcServer server = transport.serve(anyPort(), onlyEven);
+    try (RpcServer server = transport.serve(anyPort(), RpcContract::echoOnlyEven);
         RpcClient client = transport.client(server.address())) {
       List<Future<RpcException>> calls = new ArrayList<>();
       for (int i = 0; i < 100; i++) {
@@ -225,7 +228,7 @@ public abstract class RpcContract {
         };
     try (RpcServer server = transport.serve(anyPort(), holdFirst);
         RpcClient client = transport.client(server.address())) {
-      for (int round = 0; round < 40; round++) {
+      for (int round = 0; round < Rounds.of(10, 40, 40); round++) {
         assertThat(failureOf(client, request(1), Duration.ofMillis(20))).isNotNull();
         Runnable late = held.poll();
         if (late != null) {

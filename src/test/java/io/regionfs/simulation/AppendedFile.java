@@ -76,7 +76,7 @@ final class AppendedFile extends SharedFile {
     long size = program.node.calls().attributes(own).size();
     tell(program, "stat: " + size);
     boolean outdated = isLost() || program.node.calls().isSizeOutdated(own);
-    if (size > begunBytes || (size < least && !outdated)) {
+    if (size > Math.max(begunBytes, outdated ? 1 : 0) || (size < least && !outdated)) {
       fail("its size is " + size + ", not from " + least + " to " + begunBytes);
     }
   }

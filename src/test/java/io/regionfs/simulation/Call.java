@@ -82,7 +82,7 @@ final class Call {
         homes.add(layout.home());
         note(Cause.APPEND_IN_DOUBT, homes.size() > 1 && hasHomeRestarted());
       }
-      note(Cause.HOST_FULL, bytes > 0 && lacksMemory(inode, bytes));
+      note(Cause.HOST_FULL, bytes > 0 && lacksMemory(inode, bytes, outages));
       note(Cause.QUOTA_USED_UP, state.lacksQuota(inode, method.equals("makeFile") ? 1 : 0, bytes));
     }
   }
@@ -118,14 +118,13 @@ final class Call {
   }
 
   /** A file that the service does not know yet is at its maker. */
-  private boolean lacksMemory(InodeId file, long bytes) {
-    List<NodeId> hosts =
+  private boolean lacksMemory(InodeId file, long bytes, Outages outages) {
+    Layout layout =
         cluster.consensus.view().state().isGone(file.value())
-            ? List.of(node.membership().node())
-            : cluster.consensus.layoutOf(file).hosts();
-    return cluster.nodes.stream()
-        .anyMatch(
-            host -> host.isUp() && hosts.contains(host.id()) && host.lent().freeBytes() < bytes);
+            ? Layout.plain(node.membership().node())
+            : cluster.consensus.layoutOf(file);
+    long offset = (boolean) arguments.get(4) ? Long.MAX_VALUE : (long) arguments.get(0);
+    return new Room(cluster, outages, file, layout).isLacking(offset, bytes);
   }
 
   /** A new file's open ends with the lease, and others can then remove the file. */

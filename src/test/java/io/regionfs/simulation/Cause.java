@@ -24,7 +24,9 @@ enum Cause {
   PRIMARY_AWAY(Errno.EIO),
   /** During one append, the file has got another home, and one of its homes another process. */
   APPEND_IN_DOUBT(Errno.EIO),
-  /** A host of the file has no room for the write. */
+  /**
+   * A host of the file has no room for the write, and no host to which it may move or spill has.
+   */
   HOST_FULL(Errno.ENOSPC),
   QUOTA_USED_UP(Errno.EDQUOT);
 

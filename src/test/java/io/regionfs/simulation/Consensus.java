@@ -1,9 +1,9 @@
 package io.regionfs.simulation;
 
-import io.regionfs.metaserver.LogFullException;
-import io.regionfs.metaserver.ReplicatedLog;
-import io.regionfs.metaserver.ReplicatedLog.Leadership;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.log.LogFullException;
+import io.regionfs.metaserver.log.ReplicatedLog;
+import io.regionfs.metaserver.log.ReplicatedLog.Leadership;
+import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.metaserver.state.StateView;

@@ -9,6 +9,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.time.Duration;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -37,6 +38,7 @@ class EmptyStripesTest extends WorstMoments {
 
   @ParameterizedTest
   @MethodSource("losses")
+  @Tag("slow")
   void theFileIsWritableSoonAfterTheHostIsBack(
       int part, int atCall, int awaySeconds, boolean insists) {
     cluster.addAll(2, AMPLE_BYTES);
@@ -47,7 +49,10 @@ class EmptyStripesTest extends WorstMoments {
     var unused =
         cluster.network.drop(
             call -> {
-              if (call.to().equals(lost.name) && call.request().hasHome() && ++calls == atCall) {
+              if (call.to().equals(lost.name)
+                  && call.request().hasHome()
+                  && !call.request().getHome().hasLoad()
+                  && ++calls == atCall) {
                 lost.kill();
               }
               return false;

@@ -132,9 +132,17 @@ class LateCallsTest {
   void aFileThatHasItsNameIsMadeAlthoughItsHomeIsLost() {
     Programs.setAttribute(home.node(), InodeId.ROOT, "replicas", "2");
     Programs.setAttribute(home.node(), InodeId.ROOT, "home", home.name);
-    home.kill();
+    Runnable spare =
+        cluster.network.drop(
+            call -> {
+              if (call.request().getHome().hasAttach() && home.isUp()) {
+                home.kill();
+              }
+              return false;
+            });
     InodeId made =
         other.files().makeFile(InodeId.ROOT, Name.of("new"), 0666, Program.CALLER).inode();
+    spare.run();
     cluster.startAgain(home);
     try (OpenFile open = other.files().open(made, Program.O_RDWR, Program.CALLER)) {
       new Program(other.node()).write(open, 0, 8, 1, false);

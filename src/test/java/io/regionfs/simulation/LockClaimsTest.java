@@ -33,7 +33,10 @@ class LockClaimsTest extends LockCases {
         cluster.nodes.stream().limit(hosts).map(host -> open(host.node(), file)).toList();
     cluster.awaitRenewals();
     int before = cluster.consensus.log().size();
-    var calls = cluster.network.record(call -> !call.request().hasMembership());
+    // Renewals depend on time, not on turns: that of membership, and that of the open files.
+    var calls =
+        cluster.network.record(
+            call -> !call.request().hasMembership() && !call.request().getHome().hasBorrow());
     Set<OpenFile> inside = new HashSet<>();
 
     cluster.inParallel(

@@ -125,6 +125,32 @@ class NewFileFaultsTest extends WorstMoments {
     assertThat(cluster.operator().isLost(maker.files().inodeOf(top, NAME))).isTrue();
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aLostFileOfUnknownSizeDoesNotLookEmpty(boolean rebooted) {
+    Program other = new Program(start(2).get(1));
+    NodeHost home = cluster.nodes.get(0);
+    InodeId file = makeFile(home.node(), InodeId.ROOT);
+    new Program(home.node()).write(open(home.node(), file), 0, 8, 1, false);
+    home.kill();
+    home.loseMemory();
+    cluster.awaitLeaseEnd(home);
+    if (rebooted) {
+      cluster.startAgain(home);
+    }
+
+    var shown = other.node.files().lookup(InodeId.ROOT, NAME);
+    assertThat(shown.size()).isOne();
+    assertThat(shown.allocatedBytes()).as("no hole").isPositive();
+    assertThat(other.node.files().leasedNanos(file)).isZero();
+    try (OpenFile open = open(other.node, file)) {
+      assertThat(catchThrowableOfType(FsException.class, () -> other.read(open, 0, 8)))
+          .hasMessageContaining("EIO");
+    }
+    assertThat(other.node.metadata().attributes(file).size()).as("stored").isZero();
+    other.node.files().unlink(InodeId.ROOT, NAME);
+  }
+
   @Test
   void checkNamesAFileThatHasLostAllItsCopies() {
     Program writer = new Program(start(2).get(0));
@@ -361,6 +387,8 @@ class NewFileFaultsTest extends WorstMoments {
         cluster.network.drop(call -> call.from().equals(slow.name) && call.request().hasHome());
     var first = cluster.runInBackground(() -> open(slow.node(), file).close());
     cluster.pass(Duration.ofSeconds(1));
+    cluster.pass(Duration.ofSeconds(2));
+    assertThat(other.node.files().attributes(file).size()).isZero();
     try (OpenFile read = other.node.files().open(file, Program.O_RDONLY, Program.CALLER)) {
       assertThat(other.read(read, 0, 8)).isEmpty();
       try (OpenFile written = open(other.node, file)) {

@@ -1,5 +1,6 @@
 package io.regionfs.simulation;
 
+import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
@@ -180,7 +181,7 @@ public final class NodeHost extends Host {
     LentMemory lent = core.openMemory(records, base());
     core.openHome();
     core.openFiles(false);
-    core.openCaches(Path.of("/"));
+    core.openCaches(Path.of("/"), ClusterSecret.none());
     core.resume(lent.stillUsed());
     return core;
   }

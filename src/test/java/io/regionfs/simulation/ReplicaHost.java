@@ -4,7 +4,7 @@ import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.metaserver.MetadataService;
-import io.regionfs.metaserver.ReplicatedLog;
+import io.regionfs.metaserver.log.ReplicatedLog;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Reply;
 import java.time.Duration;

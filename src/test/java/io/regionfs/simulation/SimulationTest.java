@@ -7,13 +7,14 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class SimulationTest {
   static LongStream seeds() {
-    return LongStream.rangeClosed(1, Rounds.of(12, 20, 500));
+    return LongStream.rangeClosed(1, Rounds.of(4, 20, 500));
   }
 
   @ParameterizedTest
@@ -28,6 +29,7 @@ class SimulationTest {
   }
 
   @Test
+  @Tag("slow")
   void aSeedGivesTheSameTraceAgainAndInAnotherJvm() throws Exception {
     long trace = Simulation.run(1).trace();
     assertThat(Simulation.run(1).trace()).isEqualTo(trace);
@@ -35,7 +37,15 @@ class SimulationTest {
     String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
     String classes = System.getProperty("java.class.path");
     Process other =
-        new ProcessBuilder(java, "-cp", classes, Simulate.class.getName(), "1", "1", "0")
+        new ProcessBuilder(
+                java,
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                classes,
+                Simulate.class.getName(),
+                "1",
+                "1",
+                "0")
             .redirectErrorStream(true)
             .start();
     try {

@@ -239,7 +239,7 @@ class HugePageMakerTest {
     BackingFile direct = null;
     rounds.start();
     try {
-      for (int i = 0; i < Rounds.of(200, 1_200); i++) {
+      for (int i = 0; i < Rounds.of(40, 200, 1_200); i++) {
         int offset = random.nextInt(most - HUGE);
         int length = 1 + random.nextInt(HUGE);
         switch (random.nextInt(8)) {

@@ -133,9 +133,9 @@ class PassthroughModeTest {
     try (BackingFile file = begin()) {
       assertThat(home.read(region, 0, PAGE)).hasSize(PAGE);
       assertThat(home.read(region, 2 * PAGE, 3 * PAGE)).hasSize(PAGE);
-      assertThat(file.wasRead()).isFalse();
+      assertThat(file.readAt()).isNull();
       assertThat(kernelReads(file, 0, 1)).hasSize(1);
-      assertThat(file.wasRead()).isTrue();
+      assertThat(file.readAt()).isNotNull();
     }
   }
 

@@ -82,7 +82,7 @@ class PassthroughTrackerTest {
     assertThat(Memory.getByte(address + 2L * PAGE)).isEqualTo((byte) 8);
     // It may be opened again meanwhile.
     BackingFile again = begin();
-    assertThat(again.wasRead()).isFalse();
+    assertThat(again.readAt()).isNull();
     Memory.putByte(address, (byte) 6);
     again.close();
     assertThat(home.read(region, 0, 1)).isEqualTo(new byte[] {6});

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.data.Slot;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
+import io.regionfs.testing.Rounds;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
@@ -149,7 +150,7 @@ abstract class SizeWordContract {
         new LoopbackAtomics(
             SystemEnvironment.ofProcess(), watched(), listener.address(), PATIENCE)) {
       SizeWord atHome = word(home);
-      for (int i = 1; i <= 100; i++) {
+      for (int i = 1; i <= Rounds.of(15, 100, 100); i++) {
         long size = random.nextInt(1 << 20);
         atHome.growTo(size);
         assertThat(Slot.sizeOf(atHome.get())).isGreaterThanOrEqualTo(size);

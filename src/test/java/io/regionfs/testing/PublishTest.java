@@ -23,8 +23,8 @@ class PublishTest {
   private static final String COMPARED =
       """
       "programs_sqlite": {"ratio": 4, "at_least": 2, "regionfs": 0.5, "sshfs": 3, "moosefs": 2,
-                          "regionfs_spread": 0.2, "new": 1},
-      "programs_append": {"ratio": 0.25, "regionfs": 4, "sshfs": 1, "new": 8},
+                          "regionfs_spread": 0.2, "new": 1, "user_6.8": 2, "user_5.15": 2},
+      "programs_append": {"ratio": 0.25, "regionfs": 4, "sshfs": 1, "new": 8, "user_6.8": 4},
       "programs_shared_creates": {"ratio": 0.5, "at_least": 1.5, "regionfs": 1000, "sshfs": 2000}
       """;
   private static final String UNKNOWN_PART =
@@ -52,10 +52,12 @@ class PublishTest {
         .contains("2026-01-02 at commit abc1234, on a machine: `programs --rounds 3`")
         .contains("| SQLite, 20,000 lookups | 0.5 (20%) | 2 | 4× |")
         .contains("in one directory | 1,000 | 2,000 | 0.5× |")
+        .contains("| 1 of 2 | 0.25×: append 20,000 lines")
         .contains("## What limits the speed");
     assertThat(read(README))
-        .contains("| Programs on one host | 1.0× | 0.5× |")
-        .contains("| 1 of 2 | 0.25×: append 20,000 lines")
+        .contains("| Programs on one host | 1.0× | 0.5× | 0.25×: append 20,000 lines")
+        .contains("| The same without root, imitating Linux 6.8 | 0.5× | – | 0.25×: append")
+        .doesNotContain("imitating Linux 5.15")
         .contains("| Two hosts at once | 0.5× | – |");
     var chart =
         DocumentBuilderFactory.newInstance()
@@ -76,7 +78,7 @@ class PublishTest {
         """;
     assertThat(publish(figures("abc1234", jobs)).exit()).isZero();
 
-    assertThat(read(README))
+    assertThat(read(PAGE))
         .contains(
             "| Jobs on 2 hosts | 2.0× | 0.5× | 3.0× | 0 of 1 |",
             "| Jobs on 8 hosts | 4.0× | 2.0× | 4.0× |");

@@ -3,7 +3,7 @@ package io.regionfs.verbs;
 import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
@@ -505,7 +505,7 @@ public abstract class FabricContract {
 
   @Test
   void localMemoryIsOutOfAPeersReach() throws Exception {
-    assumeThat(home.limits().isIwarp()).as("iWARP writes the answers to READs there").isFalse();
+    assumeFalse(home.limits().isIwarp(), "iWARP writes the answers to READs there");
     try (RegisteredMemory hidden = home.register(allocate(4096), 4096, Access.LOCAL);
         Connection connection = connect()) {
       Batch batch = connection.newBatch();
@@ -516,7 +516,7 @@ public abstract class FabricContract {
 
   @Test
   void localMemoryIsNotRead() throws Exception {
-    assumeThat(home.limits().device()).as("soft-iWARP lets it pass").doesNotStartWith("siw");
+    assumeFalse(home.limits().device().startsWith("siw"), "soft-iWARP lets it pass");
     try (RegisteredMemory hidden = home.register(allocate(4096), 4096, Access.LOCAL);
         Connection connection = connect()) {
       Batch batch = connection.newBatch();

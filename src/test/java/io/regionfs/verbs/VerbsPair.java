@@ -28,12 +28,25 @@ public final class VerbsPair implements AutoCloseable {
    */
   public VerbsPair(RdmaCm provider, InetSocketAddress address, Shape shape, int rnrRetries)
       throws IOException {
+    this(provider, address, shape, rnrRetries, server -> server);
+  }
+
+  /** Gives the address at which the client reaches a server. */
+  public interface Route {
+    InetSocketAddress to(InetSocketAddress server) throws IOException;
+  }
+
+  public VerbsPair(
+      RdmaCm provider, InetSocketAddress address, Shape shape, int rnrRetries, Route route)
+      throws IOException {
     clientEvents = provider.createEventChannel();
     serverEvents = provider.createEventChannel();
     listener = serverEvents.createId(RdmaCm.RDMA_PS_TCP);
     listener.bindAddr(address);
     listener.listen(8);
-    client = new VerbsPeer(resolve(clientEvents, listener), shape);
+    client =
+        new VerbsPeer(
+            resolve(clientEvents, route.to((InetSocketAddress) listener.getSource())), shape);
     client.id.connect(parameters(rnrRetries));
     RdmaCmId child = event(serverEvents, EventType.RDMA_CM_EVENT_CONNECT_REQUEST).getConnIdPriv();
     server = new VerbsPeer(child, shape);

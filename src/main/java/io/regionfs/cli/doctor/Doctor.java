@@ -51,7 +51,7 @@ public final class Doctor {
     findings.addAll(new MemoryChecks(machine).examine());
     findings.addAll(rdma.examine());
     findings.addAll(new NetworkChecks(machine).examine());
-    findings.add(new RestartCheck(machine).examine());
+    findings.addAll(new KernelChecks(machine).examine());
     return List.copyOf(findings);
   }
 

@@ -1,16 +1,15 @@
 package io.regionfs.cli.doctor;
 
-import io.regionfs.posix.KernelRelease;
-import java.io.IOException;
-import java.nio.file.Files;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
 import java.util.List;
 
 /** Checks whether a mount can outlive its process. */
-record RestartCheck(ExaminedMachine machine) {
+record RestartCheck(ExaminedMachine machine, HostFeatures features) {
   private static final String CHECK = "restart";
 
   Finding examine() {
-    if (!kernelResends()) {
+    if (!features.has(HostFeature.RESEND)) {
       return Finding.warn(
           CHECK,
           "this kernel cannot pass requests on to another process, so a mount ends with its process",
@@ -25,15 +24,5 @@ record RestartCheck(ExaminedMachine machine) {
       }
     }
     return Finding.ok(CHECK, "a mount can outlive its process, unless it uses transport=uring");
-  }
-
-  /** An unknown kernel counts as new enough. */
-  private boolean kernelResends() {
-    try {
-      String release = Files.readString(machine.path("proc/sys/kernel/osrelease"));
-      return KernelRelease.parse(release).map(one -> one.isAtLeast(6, 9)).orElse(true);
-    } catch (IOException e) {
-      return true;
-    }
   }
 }

@@ -1,6 +1,7 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Program;
 import io.regionfs.cli.up.agent.ClusterPlan;
 import io.regionfs.cli.up.agent.WorkDirectory;
 import java.io.IOException;
@@ -59,6 +60,7 @@ final class AgentScript {
       throws IOException {
     return variable("base", plan.access().stateDirectory())
         + variable("name", WorkDirectory.name(plan.mountPoint(), host))
+        + variable("called", Program.called())
         + variable("columns", System.getenv().getOrDefault("COLUMNS", ""))
         + arguments.stream()
             .map(AgentScript::quote)

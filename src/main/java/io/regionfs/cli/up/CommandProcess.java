@@ -1,7 +1,9 @@
 package io.regionfs.cli.up;
 
+import io.regionfs.cli.up.agent.AgentCall;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountUsers;
+import io.regionfs.posix.Processes;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -33,10 +35,16 @@ final class CommandProcess {
   private static final Map<String, Integer> FORWARDED = Map.of("USR1", 10, "USR2", 12);
 
   private final Reporter reporter;
+  private final Runnable onWarning;
   private volatile @Nullable Process running;
 
-  /** From now on SIGUSR1 and SIGUSR2 are for the command, and do nothing while there is none. */
-  CommandProcess(Reporter reporter) {
+  /**
+   * From now on SIGUSR1 and SIGUSR2 are for the command, and do nothing while there is none.
+   *
+   * @param onWarning is run for each of them too
+   */
+  CommandProcess(Reporter reporter, Runnable onWarning) {
+    this.onWarning = onWarning;
     this.reporter = reporter;
     FORWARDED.forEach((name, number) -> Signals.register(name, () -> forward(number)));
   }
@@ -46,17 +54,22 @@ final class CommandProcess {
     if (process != null && process.isAlive()) {
       LibC.INSTANCE.kill((int) process.pid(), signal);
     }
+    onWarning.run();
   }
 
   /**
    * Runs the command. An interrupt ends it, and does not count for what follows.
    *
+   * @param hosts of the agents, one of which may have this host's mount
    * @return its exit code; 128 and the number, if a signal has ended it
    */
-  int run(List<String> command, Map<String, String> variables)
+  int run(List<String> command, Map<String, String> variables, Agents agents, List<String> hosts)
       throws IOException, InterruptedException {
-    OutputStream watchdog = watchdog().getOutputStream();
+    Process shell = watchdog();
+    OutputStream watchdog = shell.getOutputStream();
     try (CommandTree tree = new CommandTree()) {
+      var known = new AgentCall.Watchdog(shell.pid(), Processes.startOf(shell.pid()));
+      var unused = agents.each("starting the command", hosts, AgentCall.OUTLAST, host -> known);
       Process process = tree.start(builder(command, variables));
       running = process;
       try {
@@ -74,6 +87,17 @@ final class CommandProcess {
       }
       tell(watchdog, "done");
       return process.onExit().join().exitValue();
+    } finally {
+      dismiss(watchdog);
+    }
+  }
+
+  /** An agent waits for its end. Unless it was told "done", it ends the command first. */
+  private static void dismiss(OutputStream watchdog) {
+    try {
+      watchdog.close();
+    } catch (IOException e) {
+      return; // it has ended
     }
   }
 

@@ -2,6 +2,7 @@ package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
+import io.regionfs.admin.Program;
 import io.regionfs.cli.up.agent.AgentCall;
 import io.regionfs.cli.up.agent.ClusterPlan;
 import io.regionfs.cli.up.agent.WorkDirectory;
@@ -199,8 +200,11 @@ public final class DownCommand implements Callable<Integer> {
     if (!failures.isEmpty()) {
       agents.reporter().say(failures);
       throw new CommandException(
-          "%s is down, except on %s: run 'regionfs down --discard' again when that is fixed"
-              .formatted(plan.mountPoint(), Reporter.some(failures.keySet())));
+          "%s is down, except on %s: when that is fixed, run: %s --discard"
+              .formatted(
+                  plan.mountPoint(),
+                  Reporter.some(failures.keySet()),
+                  Program.command(plan.arguments("down", plan.hosts()).toArray())));
     }
     if (target != null) {
       StageOut.checkMountPoints(agents, plan, survey.found().keySet());
@@ -226,7 +230,9 @@ public final class DownCommand implements Callable<Integer> {
     List<String> running = survey.running(members);
     try {
       if (running.isEmpty()) {
-        throw new CommandException("no host has its mount: 'regionfs up' restarts them");
+        throw new CommandException(
+            "no host has its mount: to restart them, run: "
+                + Program.command(plan.arguments("up", members).toArray()));
       }
       StageOut.run(Staging.to(target, agents, running), plan, survey.mounted(members));
       checkAreGone(survey.unreachableOf(plan.hosts()), running.get(0), agents);

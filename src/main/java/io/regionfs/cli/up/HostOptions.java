@@ -90,7 +90,7 @@ final class HostOptions {
 
   /** Whether the user asks for ssh in a step, with which Slurm ends all that it has started. */
   boolean leavesStep() {
-    return ssh && System.getenv("SLURMD_NODENAME") != null;
+    return ssh && Launcher.isInStep();
   }
 
   /** The cluster that this host has started at the mount point, or else is a member of. */

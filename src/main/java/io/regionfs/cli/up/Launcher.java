@@ -43,6 +43,11 @@ record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) {
     return job.hosts.contains(host) ? job.id : "";
   }
 
+  /** Whether this process is part of a step of a Slurm job. */
+  static boolean isInStep() {
+    return System.getenv("SLURMD_NODENAME") != null;
+  }
+
   static boolean isThisHost(String host) throws IOException {
     String own = Addresses.hostName();
     return host.equals("localhost") || host.equals(own) || own.startsWith(host + ".");

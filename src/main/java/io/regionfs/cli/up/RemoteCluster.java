@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import picocli.CommandLine.Model.CommandSpec;
 
 /**
  * A cluster that {@code up} has started from this host, and that is not mounted here. Commands for
@@ -60,6 +61,10 @@ public final class RemoteCluster {
 
   private static boolean areBelow(List<Path> paths, Path directory) {
     return paths.stream().allMatch(path -> path.startsWith(directory));
+  }
+
+  public Maintenance maintenance(CommandSpec command) {
+    return new Maintenance(plan, true, command);
   }
 
   public String mountPoint() {

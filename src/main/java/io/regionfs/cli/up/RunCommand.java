@@ -4,16 +4,13 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.cli.up.agent.AgentCall;
 import io.regionfs.cli.up.agent.ClusterPlan;
-import io.regionfs.cli.up.agent.WorkDirectory;
 import io.regionfs.posix.Processes;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Stack;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -40,14 +37,15 @@ import picocli.CommandLine.Spec;
       "Run a command with a filesystem of its own: up, the command, down.",
       "%nThe command runs on this host, with $REGIONFS_MOUNT and $REGIONFS_HOSTS, and all words after its"
           + " name are its own. This host gets a mount too. The command's exit code is"
-          + " that of 'run'. A signal ends the command, and --stage-out still takes place. If"
+          + " that of 'run'. A signal ends the command, and --stage-out and --persist still take place. If"
           + " 'run' is killed, the command and the filesystem end by themselves.%n"
     },
     footer = {
       "%nExamples:",
       "  regionfs run /mnt/regions --hosts 'gpu[01-08]' -- ./train.sh",
       "  In a Slurm job:",
-      "  regionfs run /tmp/scratch --stage-in data --stage-out results -- srun ./step"
+      "  regionfs run /tmp/scratch --stage-in data --stage-out results -- srun ./step",
+      "  regionfs run /tmp/scratch --persist checkpoints=saved -- srun ./step"
     })
 public final class RunCommand implements Callable<Integer> {
   private static final long SIGNAL_MILLIS = 500;
@@ -55,6 +53,7 @@ public final class RunCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
   @Mixin private final HostOptions hosts = new HostOptions();
   @Mixin private final UpOptions options = new UpOptions();
+  @Mixin private final PersistOptions persistOptions = new PersistOptions();
 
   @Option(
       names = "--no-local-mount",
@@ -100,44 +99,60 @@ public final class RunCommand implements Callable<Integer> {
   public Integer call() throws IOException {
     CommandSpec command = Objects.requireNonNull(spec);
     Startup startup;
+    PersistedDirectories persisted;
     try {
       startup = new Startup(hosts, options, false);
+      persisted = new PersistedDirectories(persistOptions, hosts.mountPoint(), command);
+      if (noLocalMount && !persisted.isEmpty()) {
+        throw new IllegalArgumentException(
+            "--persist needs a mount on this host: leave out --no-local-mount");
+      }
     } catch (IllegalArgumentException e) {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
     }
     Reporter reporter = new Reporter(command);
-    CommandProcess process = new CommandProcess(reporter);
-    boolean mountsHere = !noLocalMount && !words.get(0).matches("(.*/)?(ssh|srun)");
+    CommandProcess process = new CommandProcess(reporter, persisted::hurry);
+    boolean mountsHere =
+        !persisted.isEmpty() || (!noLocalMount && !words.get(0).matches("(.*/)?(ssh|srun)"));
     return Interruptible.run(
         reporter,
         () -> {
-          try (Agents agents = startup.agents(reporter)) {
+          try (Agents agents = startup.agents(reporter);
+              persisted) {
+            persisted.openTargets();
             Survey survey = startup.survey(agents);
             if (startup.running(survey).isPresent()) {
               throw new CommandException(
                   hosts.mountPoint()
                       + " is up already: choose another directory, or end it with 'regionfs down'");
             }
-            return run(process, startup.start(agents, survey, mountsHere), agents);
+            return run(process, startup.start(agents, survey, mountsHere), agents, persisted);
           }
         });
   }
 
-  private int run(CommandProcess process, Startup.Cluster cluster, Agents agents)
+  private int run(
+      CommandProcess process,
+      Startup.Cluster cluster,
+      Agents agents,
+      PersistedDirectories persisted)
       throws IOException, InterruptedException {
     String mountPoint = cluster.plan().mountPoint();
     agents.reporter().say(cluster.text());
     AtomicBoolean running = new AtomicBoolean(true);
     agents.reportBreaks(running::get);
+    persisted.start();
     int exitCode =
         process.run(
             words,
             Map.of(
-                "REGIONFS_MOUNT", mountPoint, "REGIONFS_HOSTS", String.join(",", cluster.hosts())));
+                "REGIONFS_MOUNT", mountPoint, "REGIONFS_HOSTS", String.join(",", cluster.hosts())),
+            agents,
+            cluster.plan().hosts());
     running.set(false);
-    if (options.stageOut().isEmpty()) {
+    if (options.stageOut().isEmpty() && persisted.isEmpty()) {
       reportUsers(cluster, agents);
-    } else if (!save(options.stageOut().get(), cluster, agents)) {
+    } else if (!save(persisted, cluster, agents)) {
       return exitCode == 0 ? 1 : exitCode;
     }
     return exitCode;
@@ -152,13 +167,14 @@ public final class RunCommand implements Callable<Integer> {
   }
 
   /** In a batch job, a signal warns that time is short. Nobody could repeat the stage-out then. */
-  private boolean save(Path target, Startup.Cluster cluster, Agents agents) {
+  private boolean save(PersistedDirectories persisted, Startup.Cluster cluster, Agents agents) {
     if (cluster.plan().job().isEmpty() || Processes.isInputTerminal()) {
       absorbSignal();
-      return stageOut(target, cluster, agents);
+      return saveAndEnd(persisted, cluster, agents);
     }
     return CompletableFuture.supplyAsync(
-            () -> stageOut(target, cluster, agents), task -> DaemonThreads.start(task, "stage-out"))
+            () -> saveAndEnd(persisted, cluster, agents),
+            task -> DaemonThreads.start(task, "stage-out"))
         .join();
   }
 
@@ -174,7 +190,8 @@ public final class RunCommand implements Callable<Integer> {
   /**
    * The cluster is kept first, so that neither a broken connection nor a kill loses the results.
    */
-  private boolean stageOut(Path target, Startup.Cluster cluster, Agents agents) {
+  private boolean saveAndEnd(
+      PersistedDirectories persisted, Startup.Cluster cluster, Agents agents) {
     ClusterPlan plan = cluster.plan();
     boolean saved = false;
     try {
@@ -182,9 +199,15 @@ public final class RunCommand implements Callable<Integer> {
           agents.each("detaching", plan.hosts(), AgentCall.KEEP, host -> plan.kept());
       agents.reporter().say(kept.failures());
       List<String> mounted = List.copyOf(kept.replies().keySet());
-      agents.reportUsers(mounted);
-      List<String> lenders = cluster.hosts().stream().filter(mounted::contains).toList();
-      StageOut.run(Staging.to(target, agents, lenders), plan, mounted);
+      boolean isPersisted = persisted.finish();
+      agents.reportUsers(mounted); // not earlier, or it would name this process
+      if (options.stageOut().isPresent()) {
+        List<String> lenders = cluster.hosts().stream().filter(mounted::contains).toList();
+        StageOut.run(Staging.to(options.stageOut().get(), agents, lenders), plan, mounted);
+      }
+      if (!isPersisted) {
+        throw new CommandException("the newest changes are not persisted");
+      }
       saved = true;
       Agents.Results<AgentCall.Empty> removed =
           agents.each("unmounting", plan.hosts(), AgentCall.REMOVE, host -> Agents.NOTHING);
@@ -202,22 +225,20 @@ public final class RunCommand implements Callable<Integer> {
     }
     if (!saved) {
       String until = plan.job().isEmpty() ? "" : " until the job ends";
-      String text = "the stage-out has failed, so %s stays up with its files%s. Save them with: %s";
-      agents.reporter().say(text.formatted(plan.mountPoint(), until, downCommand(plan, target)));
+      List<String> remedies = new ArrayList<>(persisted.remedies());
+      String step = remedies.isEmpty() ? "the stage-out" : "the last generation";
+      remedies.add(downCommand(plan));
+      String text = "%s has failed, so %s stays up with its files%s. Save them with: %s";
+      agents
+          .reporter()
+          .say(text.formatted(step, plan.mountPoint(), until, String.join(" && ", remedies)));
     }
     return false;
   }
 
-  private static String downCommand(ClusterPlan plan, Path target) {
-    List<Object> down =
-        new ArrayList<>(
-            List.of("down", plan.mountPoint(), "--hosts", String.join(",", plan.hosts())));
-    Optional.ofNullable(plan.access().sshConfig())
-        .ifPresent(file -> down.addAll(List.of("--ssh-config", file)));
-    if (!Path.of(plan.access().stateDirectory()).equals(WorkDirectory.DEFAULT_PARENT)) {
-      down.addAll(List.of("--state-dir", plan.access().stateDirectory()));
-    }
-    down.addAll(List.of("--stage-out", target));
+  private String downCommand(ClusterPlan plan) {
+    List<Object> down = new ArrayList<>(plan.arguments("down", plan.hosts()));
+    options.stageOut().ifPresent(target -> down.addAll(List.of("--stage-out", target)));
     return Program.command(down.toArray());
   }
 }

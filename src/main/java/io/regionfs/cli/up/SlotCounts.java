@@ -1,5 +1,6 @@
 package io.regionfs.cli.up;
 
+import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -17,8 +18,17 @@ final class SlotCounts {
   /** {@code a slots=4}. Other values than counts may have commas: {@code binding=user:0,1}. */
   private static final Pattern SETTING =
       Pattern.compile(
-          "\\h+(?:(?:(?:max[-_])?slots|count|cpu)\\h*=\\h*\\d+|(?!user(?:name)?\\b)[\\w-]+\\h*=\\h*\\S*)",
+          "\\h+(?:(?:(?:max[-_])?slots|count|cpu|\\w*port)\\h*=\\h*\\d+|(?!user(?:name)?\\b)[\\w-]+\\h*=\\h*\\S*)",
           Pattern.CASE_INSENSITIVE);
+
+  /** The settings of MPI and Ansible that say where or as whom ssh logs in. */
+  private static final Pattern LOGIN =
+      Pattern.compile(
+          "\\h((?:ansible_)?(?:ssh_)?(port|host(?:name)?|private_key_file|(?:common_|extra_)?args)\\h*=\\h*([^\\s,]*))",
+          Pattern.CASE_INSENSITIVE);
+
+  private static final Pattern ANSIBLE_USER =
+      Pattern.compile("(?<=\\h)ansible_(?:ssh_)?(?=user\\h*=)", Pattern.CASE_INSENSITIVE);
 
   /** LSF: {@code a 4 b 4}. */
   private static final Pattern COLUMN = Pattern.compile("\\h+\\d+(?:\\h+|$)");
@@ -41,10 +51,31 @@ final class SlotCounts {
 
   /** Afterwards, each comma outside brackets separates two entries. */
   static String removeFromList(String list) {
+    refuseLoginSettings(list);
     String rest = RANK.matcher(list).replaceFirst("");
+    rest = ANSIBLE_USER.matcher(rest).replaceAll("");
     rest = QUEUE.matcher(rest).replaceFirst("");
     rest = SETTING.matcher(rest).replaceAll("");
     return COLUMNS.matcher(rest).matches() ? COLUMN.matcher(rest).replaceAll(",") : rest;
+  }
+
+  /** Without such a setting, ssh could log in to another machine than the user means. */
+  private static void refuseLoginSettings(String list) {
+    for (Matcher setting = LOGIN.matcher(list); setting.find(); ) {
+      String value = setting.group(3);
+      String line =
+          switch (setting.group(2).toLowerCase(Locale.ROOT)) {
+            case "port" -> "'Port " + value + "'";
+            case "host", "hostname" -> "'HostName " + value + "'";
+            case "private_key_file" -> "'IdentityFile " + value + "'";
+            default -> "these options";
+          };
+      if (!line.equals("'Port 22'")) {
+        throw new IllegalArgumentException(
+            "'%s' has no effect in a host list: remove it, and give the host %s in ~/.ssh/config or the file of --ssh-config"
+                .formatted(setting.group(1), line));
+      }
+    }
   }
 
   /** Returns [USER@]NAME, in which ranges are not expanded. */

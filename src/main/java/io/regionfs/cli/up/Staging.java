@@ -128,13 +128,17 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
         .all(step, hosts, AgentCall.RECORD, host -> new AgentCall.Share(mount, share.apply(host)))
         .values()
         .forEach(part -> versions.putAll(part.versions()));
-    StagedInput input = new StagedInput(resolved(outside).toString(), versions);
+    StagedInput input = new StagedInput(Directories.resolved(outside).toString(), versions);
     agents.all(step, hostsWithInput(plan), AgentCall.STORE_INPUT, host -> input);
   }
 
   /** Without a record, all files count as changed. */
   StagedInput storedInput(ClusterPlan plan) throws InterruptedException {
-    for (String host : hostsWithInput(plan)) {
+    return storedInput(agents, hostsWithInput(plan));
+  }
+
+  static StagedInput storedInput(Agents agents, List<String> hosts) throws InterruptedException {
+    for (String host : hosts) {
       StagedInput input =
           agents
               .each("looking for changes", List.of(host), AgentCall.INPUT, one -> Agents.NOTHING)
@@ -148,7 +152,7 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
   }
 
   /** The record of the input lives as long as the metadata does. */
-  private static List<String> hostsWithInput(ClusterPlan plan) {
+  static List<String> hostsWithInput(ClusterPlan plan) {
     return plan.replicas().stream().map(ClusterPlan.Replica::host).toList();
   }
 
@@ -200,7 +204,7 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
    */
   static Path directory(String option, Path given, String mountPoint) {
     Path path = given.toAbsolutePath().normalize();
-    Path real = resolved(path);
+    Path real = Directories.resolved(path);
     Path mount = Directories.mountPoint(Path.of(mountPoint), MountTable.now());
     if (path.startsWith(mountPoint) || real.startsWith(mount) || mount.startsWith(real)) {
       throw new IllegalArgumentException(
@@ -208,15 +212,5 @@ record Staging(Agents agents, Path outside, List<String> hosts) {
               .formatted(option, given, mountPoint));
     }
     return path;
-  }
-
-  /** Without symbolic links, as far as the path exists. */
-  private static Path resolved(Path path) {
-    try {
-      return path.toRealPath();
-    } catch (IOException e) {
-      Path parent = path.getParent();
-      return parent == null ? path : resolved(parent).resolve(path.getFileName());
-    }
   }
 }

@@ -1,11 +1,14 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Program;
 import io.regionfs.cli.up.agent.AgentCall;
 import io.regionfs.cli.up.agent.ClusterPlan;
 import io.regionfs.cli.up.agent.Slurm;
+import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
+import io.regionfs.monitor.activity.NodeActivity;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -16,12 +19,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /**
  * Starts a cluster, or the missing hosts of one that runs. All hosts are examined before anything
  * is started on any. What is started ends with the {@link Agents}, unless it is kept.
  */
 final class Startup {
+  private static final long LOOK_MILLIS = 500;
+
   private final String mountPoint;
   private final UpOptions options;
   private final boolean outlives;
@@ -116,7 +123,7 @@ final class Startup {
     running.ifPresent(plan -> checkExtension(plan, survey));
     List<String> members = running.map(plan -> survey.hostsOf(plan.id())).orElse(List.of());
     // A host that was unmounted stays so, unless it is named.
-    Set<String> all = new LinkedHashSet<>(survey.running(members));
+    Set<String> all = new LinkedHashSet<>(survey.mounted(members));
     all.addAll(wanted);
     List<String> hosts = List.copyOf(all);
 
@@ -134,11 +141,31 @@ final class Startup {
     List<String> added = hosts.stream().filter(host -> !members.contains(host)).toList();
     long lentBytes;
     try {
-      lentBytes = mount(agents, hosts, new AgentCall.Join(plan, secret));
+      // A member that stays unmounted may have a replica.
+      List<String> joining =
+          Stream.concat(
+                  hosts.stream(), members.stream().filter(host -> plan.replicaOn(host).isPresent()))
+              .distinct()
+              .toList();
+      agents.all(
+          "starting the metadata service",
+          joining,
+          AgentCall.JOIN,
+          host -> new AgentCall.Join(plan, secret));
+      List<String> emptied =
+          added.stream()
+              .filter(host -> running.flatMap(old -> old.member(host)).isPresent())
+              .toList();
+      awaitLeases(agents, survey.running(members), emptied);
+      lentBytes = mount(agents, hosts, plan);
+      if (!emptied.isEmpty()) {
+        forget(agents, emptied.get(0), emptied);
+      }
       exchangeFiles(agents, hosts, added);
     } catch (CommandException e) {
       if (running.isPresent()) {
-        withdraw(agents, first, added);
+        agents.release(added);
+        forget(agents, first, added);
       }
       throw e;
     }
@@ -169,23 +196,42 @@ final class Startup {
     reporter.say(lines);
   }
 
-  /** Returns how much memory the hosts lend. */
-  private static long mount(Agents agents, List<String> hosts, AgentCall.Join join)
+  /**
+   * A member whose state directory a reboot has emptied joins as a new node. Its name is taken
+   * until its former node's lease has ended.
+   */
+  private static void awaitLeases(Agents agents, List<String> running, List<String> emptied)
       throws InterruptedException {
-    agents.all("starting the metadata service", hosts, AgentCall.JOIN, host -> join);
+    if (running.isEmpty() || emptied.isEmpty()) {
+      return;
+    }
+    AgentCall.Names names = new AgentCall.Names(emptied);
+    long end = System.nanoTime() + MetadataOptions.DEFAULT_LEASE.multipliedBy(2).toNanos();
+    while (System.nanoTime() - end < 0) {
+      Agents.Results<AgentCall.Names> alive =
+          agents.each("looking for hosts", running.subList(0, 1), AgentCall.ALIVE, host -> names);
+      if (alive.replies().values().stream().anyMatch(reply -> reply.names().isEmpty())) {
+        return;
+      }
+      TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
+    }
+  }
+
+  /** Returns how much memory the hosts lend. */
+  private static long mount(Agents agents, List<String> hosts, ClusterPlan plan)
+      throws InterruptedException {
     Map<String, AgentCall.Mounted> mounts =
-        agents.all("mounting", hosts, AgentCall.MOUNT, host -> join.plan());
+        agents.all("mounting", hosts, AgentCall.MOUNT, host -> plan);
     Map<String, String> remarks = new LinkedHashMap<>();
     mounts.forEach((host, mount) -> remarks.put(host, mount.remark()));
     agents.reporter().say(remarks);
     return mounts.values().stream().mapToLong(AgentCall.Mounted::lentBytes).sum();
   }
 
-  /** Hosts that could not be added must not stay in {@code status} as down. */
-  private static void withdraw(Agents agents, String member, List<String> added)
+  /** Nodes that cannot return must not stay in {@code status} as down. */
+  private static void forget(Agents agents, String member, List<String> hosts)
       throws InterruptedException {
-    agents.release(added);
-    AgentCall.Names names = new AgentCall.Names(added);
+    AgentCall.Names names = new AgentCall.Names(hosts);
     agents
         .reporter()
         .say(agents.each("finishing", List.of(member), AgentCall.FORGET, host -> names).failures());
@@ -203,8 +249,10 @@ final class Startup {
     }
     if (survey.hasLostService(plan)) {
       throw new CommandException(
-          "the cluster on %s has lost its metadata service, and with it its files: remove the rest with 'regionfs down --discard --hosts %s'"
-              .formatted(hosts, hosts));
+          "the cluster on %s has lost its metadata service, and with it its files: to remove the rest, run: %s --discard"
+              .formatted(
+                  hosts,
+                  Program.command(plan.arguments("down", survey.hostsOf(plan.id())).toArray())));
     }
     if (options.encrypts() && !plan.network().encrypts()) {
       throw new CommandException(mountPoint + " is up without --encrypt: take it down first");
@@ -251,9 +299,11 @@ final class Startup {
             .map(
                 host ->
                     new ClusterPlan.Replica(
+                        wanted.indexOf(host) + 1,
                         host,
                         ClusterPlan.socket(
-                            network.choice().ipOf(host), network.portsOf(host).replica())))
+                            network.choice().ipOf(host), network.portsOf(host).replica()),
+                        false))
             .toList();
     return new ClusterPlan(
         UUID.randomUUID().toString(),
@@ -265,7 +315,8 @@ final class Startup {
         null,
         null,
         replicas,
-        List.of());
+        List.of(),
+        ClusterPlan.History.ofNew(replicas.size()));
   }
 
   private ClusterPlan withHosts(
@@ -291,7 +342,9 @@ final class Startup {
     String step = "exchanging test files";
     Map<String, AgentCall.Names> own = new LinkedHashMap<>();
     writers.forEach(
-        host -> own.put(host, new AgentCall.Names(List.of(".regionfs-up-" + UUID.randomUUID()))));
+        host ->
+            own.put(
+                host, new AgentCall.Names(List.of(NodeActivity.PROBE_PREFIX + UUID.randomUUID()))));
     AgentCall.Names all =
         new AgentCall.Names(own.values().stream().flatMap(one -> one.names().stream()).toList());
     AgentCall.Names none = new AgentCall.Names(List.of());
@@ -307,6 +360,28 @@ final class Startup {
                       step, writers, AgentCall.REMOVE_PROBES, host -> own.getOrDefault(host, none))
                   .failures());
     }
+  }
+
+  /** Replaces the metadata replicas that a kept cluster has lost, or has lacked the hosts for. */
+  static Cluster restoreReplicas(Agents agents, Survey survey, Cluster cluster)
+      throws InterruptedException {
+    ClusterPlan plan = cluster.plan();
+    if (plan.provisional() || survey.isOfJob(plan.id())) {
+      return cluster;
+    }
+    List<String> members =
+        Stream.concat(cluster.hosts().stream(), survey.hostsOf(plan.id()).stream())
+            .distinct()
+            .toList();
+    ReplicaMover mover =
+        new ReplicaMover(new ReplicaAgents(agents, members, survey.unreachable()), plan, Set.of());
+    try {
+      mover.run();
+    } catch (CommandException e) {
+      agents.reporter().say("the metadata replicas stay as they are: " + e.getMessage());
+    }
+    return new Cluster(
+        mover.plan(), cluster.hosts(), cluster.started(), cluster.lentBytes(), cluster.networks());
   }
 
   /** Lets the cluster outlive this command. */

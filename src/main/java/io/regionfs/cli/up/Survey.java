@@ -59,11 +59,18 @@ record Survey(Map<String, AgentCall.Found> found, Map<String, String> unreachabl
     return ids.stream().findFirst().flatMap(this::cluster);
   }
 
-  /** The newest plan of a cluster: members are only ever added. */
+  /** The newest plan of a cluster. Within a revision, members are only ever added. */
   Optional<ClusterPlan> cluster(String id) {
     return plans(found.keySet())
         .filter(plan -> plan.id().equals(id))
-        .max(Comparator.comparingInt(plan -> plan.members().size()));
+        .max(
+            Comparator.comparingInt((ClusterPlan plan) -> plan.history().revision())
+                .thenComparingInt(plan -> plan.members().size()));
+  }
+
+  /** A member outside of a job does not note the job. */
+  boolean isOfJob(String id) {
+    return plans(hostsOf(id)).anyMatch(plan -> !plan.job().isEmpty());
   }
 
   /** The hosts that have answered and have this cluster. */

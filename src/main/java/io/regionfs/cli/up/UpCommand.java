@@ -27,7 +27,7 @@ import picocli.CommandLine.Spec;
       "%nReturns when all hosts see each other's files. The hosts need FUSE. RegionFS is"
           + " brought along if it is missing, with its package's Java runtime; without one, the"
           + " hosts need Java 17. If a host fails, nothing is left on any. Run it"
-          + " again to add hosts, or to restart one. In a Slurm job the filesystem ends with the job.%n"
+          + " again to add hosts, or to restart one, also after a reboot. In a Slurm job the filesystem ends with the job.%n"
     },
     footer = {
       "%nExamples:",
@@ -68,9 +68,12 @@ public final class UpCommand implements Callable<Integer> {
         () -> {
           Startup.Cluster cluster;
           try (Agents agents = startup.agents(reporter)) {
-            cluster = startup.start(agents, startup.survey(agents), false);
+            Survey survey = startup.survey(agents);
+            cluster = startup.start(agents, survey, false);
             note(cluster.plan());
             Startup.keep(agents, cluster);
+            cluster = Startup.restoreReplicas(agents, survey, cluster);
+            note(cluster.plan());
           }
           PrintWriter out = command.commandLine().getOut();
           out.println(json ? Json.write(report(cluster)) : cluster.text());

@@ -166,7 +166,7 @@ final class UpOptions {
         && (fabric == FabricRequest.Wish.VERBS) != plan.network().rdma()) {
       found.add("--fabric");
     }
-    if (replicas != null && replicas != plan.replicas().size()) {
+    if (replicas != null && replicas != plan.history().wantedReplicas()) {
       found.add("--meta-replicas");
     }
     return found;

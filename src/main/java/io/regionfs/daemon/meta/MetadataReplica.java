@@ -13,6 +13,7 @@ import io.regionfs.metaserver.raft.LatestSnapshot;
 import io.regionfs.metaserver.raft.RaftLog;
 import io.regionfs.metaserver.raft.RaftOptions;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
@@ -131,9 +132,19 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
   public void handle(Request request, RpcResponder responder) {
     if (request.hasAdministration()) {
       administrator.handle(request, responder);
+    } else if (request.getMembership().hasRenew()) {
+      service.handle(request, reply -> responder.reply(withVoters(reply)));
     } else {
       service.handle(request, responder);
     }
+  }
+
+  private Reply withVoters(Reply reply) {
+    return reply.hasRenewed()
+        ? reply.toBuilder()
+            .setRenewed(reply.getRenewed().toBuilder().addAllVoters(log.voterAddresses()))
+            .build()
+        : reply;
   }
 
   /** Whether the cluster has this replica as a member. */

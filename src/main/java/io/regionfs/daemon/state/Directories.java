@@ -155,6 +155,16 @@ public record Directories(int uid, Map<String, String> environment) {
     return bare ? ((java.nio.file.FileSystemException) e).getFile() + ": " + reason(e) : reason(e);
   }
 
+  /** Without symbolic links, as far as the path exists. */
+  public static Path resolved(Path path) {
+    try {
+      return path.toRealPath();
+    } catch (IOException e) {
+      Path parent = path.getParent();
+      return parent == null ? path : resolved(parent).resolve(path.getFileName());
+    }
+  }
+
   /** The reason why an operation on a file failed, for display. */
   public static String reason(IOException e) {
     if (e instanceof java.nio.file.AccessDeniedException) {

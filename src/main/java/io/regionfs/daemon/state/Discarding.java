@@ -98,6 +98,7 @@ public final class Discarding {
         freed.add("their copy in " + copy);
       }
       KeptFiles.forgetNote(state);
+      Files.deleteIfExists(state.resolve(ReplicaNote.FILE));
       if (identity == null) {
         Files.deleteIfExists(state.resolve(Identity.FILE));
       } else {

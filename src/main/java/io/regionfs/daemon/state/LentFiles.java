@@ -1,6 +1,7 @@
 package io.regionfs.daemon.state;
 
 import io.regionfs.data.Slot;
+import io.regionfs.model.Counts;
 import io.regionfs.posix.OwnTmpfs;
 import io.regionfs.store.MemoryDirectory;
 import java.io.IOException;
@@ -52,8 +53,8 @@ final class LentFiles {
       throw new IOException(
           slots
               + " is missing, the list of the "
-              + files
-              + " files beside it: restore it; "
+              + Counts.files(files)
+              + " beside it: restore it; "
               + giveUp);
     }
     if (files == 0 && lostItsFiles(directory)) {

@@ -5,10 +5,17 @@ import io.regionfs.data.PageRuns;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
 import java.time.Duration;
+import java.util.BitSet;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The pages of one open file that the kernel keeps for mappings. Each page that a program may
@@ -64,6 +71,23 @@ public final class InodePages {
 
   private volatile boolean writable;
 
+  /** As {@link #givenAt}, for pages without twins. */
+  private final AtomicLong givenWithoutTwinsAt = new AtomicLong(-1);
+
+  /** The bytes that the kernel has read since it last dropped all pages. */
+  private final AtomicLong keptBytes = new AtomicLong();
+
+  /** The reads in progress that will make twins. */
+  private final AtomicInteger filling = new AtomicInteger();
+
+  private final AtomicLong writes = new AtomicLong();
+  private final AtomicLong locks = new AtomicLong();
+  private final AtomicReference<@Nullable FsException> unreported = new AtomicReference<>();
+  private volatile @Nullable RegionStat updatedTo;
+  private volatile boolean deferred;
+  private volatile boolean visited;
+  private volatile @Nullable Long borrowedUntil;
+
   public InodePages(InodeId inode, TwinEvictor evictor) {
     this.inode = inode;
     this.evictor = evictor;
@@ -81,6 +105,7 @@ public final class InodePages {
         writable = now;
         if (!now) {
           forget(0, Long.MAX_VALUE, Long.MAX_VALUE);
+          unreported.set(null);
         }
       }
       evictor.watch(this, now);
@@ -96,16 +121,27 @@ public final class InodePages {
    * because the pages need twins.
    */
   public boolean giveWithoutTwins() {
-    givenAt.accumulateAndGet(time.get(), Math::max);
-    evictor.given(this);
+    long unused = give(0);
     return !writable;
+  }
+
+  /** The kernel may have pages from an earlier process, whose twins may be incomplete. */
+  public void onInherited() {
+    givenWithoutTwinsAt.accumulateAndGet(give(0), Math::max);
+  }
+
+  /** Records that the kernel gets pages, and returns the {@link #time}. */
+  private long give(long bytes) {
+    long now = time.get();
+    givenAt.accumulateAndGet(now, Math::max);
+    keptBytes.addAndGet(bytes);
+    evictor.given(this);
+    return now;
   }
 
   /** Fills pages of the kernel. */
   public void read(Region region, long offset, int length, TransferBuffer staging, ReadSink sink) {
-    long now = time.get();
-    givenAt.accumulateAndGet(now, Math::max);
-    evictor.given(this);
+    long now = give(length);
     if (!writable) {
       region.read(offset, length, staging, sink);
       return;
@@ -113,11 +149,17 @@ public final class InodePages {
     // The kernel does not have these pages now, so their old twins are useless. Without these
     // twins, a thread that drops pages with twins never waits for this read.
     forgetRange(offset, offset + length);
-    // The twin must be exactly what the kernel gets, but a region's own memory may change
-    // meanwhile. So both get the bytes of the staging buffer.
-    int read = ReadSink.readInto(region, offset, length, staging);
-    // Not in the sink: the region may be locked there, and this waits for twin memory.
-    remember(now, offset, length, staging.address(), read);
+    int read;
+    filling.incrementAndGet();
+    try {
+      // The twin must be exactly what the kernel gets, but a region's own memory may change
+      // meanwhile. So both get the bytes of the staging buffer.
+      read = ReadSink.readInto(region, offset, length, staging);
+      // Not in the sink: the region may be locked there, and this waits for twin memory.
+      remember(now, offset, length, staging.address(), read);
+    } finally {
+      filling.decrementAndGet();
+    }
     sink.accept(staging.address(), read);
   }
 
@@ -135,7 +177,9 @@ public final class InodePages {
     long[] given = new long[(int) ((offset + length - 1) / PAGE - first) + 1];
     evictor.take(this, given, PATIENCE);
     for (int i = 0; i < given.length; i++) {
-      if (given[i] != 0) {
+      if (given[i] == 0) {
+        givenWithoutTwinsAt.accumulateAndGet(now, Math::max);
+      } else {
         int from = (int) Math.min(count, (first + i) * PAGE - offset);
         int filled = Math.min(PAGE, count - from);
         Memory.copy(bytes + from, given[i], filled);
@@ -229,8 +273,7 @@ public final class InodePages {
     written(offset, bytes, (int) (from - offset));
     written(to, bytes + (to - offset), (int) (offset + length - to));
     if (to > from) {
-      long now = time.get();
-      givenAt.accumulateAndGet(now, Math::max);
+      long now = give(to - from);
       forgetRange(from, to);
       remember(now, from, (int) (to - from), bytes + (from - offset), (int) (to - from));
     }
@@ -244,11 +287,24 @@ public final class InodePages {
     }
   }
 
-  /** Records that the kernel is told a size. It zeroes its pages beyond that size. */
-  public void sizeTold(long size) {
+  /** The home has a write of this host. The kernel discards sizes that it asked for before. */
+  public void onWritten() {
+    writes.incrementAndGet();
+  }
+
+  public long writes() {
+    return writes.get();
+  }
+
+  /**
+   * Records that the kernel is told a size. It zeroes its pages beyond that size.
+   *
+   * @param since {@link #writes} before the size was read
+   */
+  public void sizeTold(long size, long since) {
     if (writable) {
       synchronized (this) {
-        if (size < end) {
+        if (size < end && writes.get() == since) {
           twins.zeroed(size);
           end = size;
         }
@@ -283,6 +339,148 @@ public final class InodePages {
     return givenAt.get() >= keptFrom.get();
   }
 
+  /** Whether the kernel may have stores that it has not written back. */
+  public boolean mayBeDirty() {
+    return writable && mayBeKept();
+  }
+
+  /** Whether each page in the kernel has a twin, except for those that {@link #isBeingFilled}. */
+  public boolean hasAllTwins() {
+    return writable && givenWithoutTwinsAt.get() < keptFrom.get();
+  }
+
+  public boolean isBeingFilled() {
+    return filling.get() > 0;
+  }
+
+  /** An estimate of what the kernel keeps. */
+  public long keptBytes() {
+    return keptBytes.get();
+  }
+
+  /** The file's size and times from before outdated pages were last dropped, if they ever were. */
+  public @Nullable RegionStat updatedTo() {
+    return updatedTo;
+  }
+
+  public void onUpdatedTo(RegionStat file) {
+    updatedTo = file;
+  }
+
+  /** Counts a lock or unlock that needs the changed pages written back. Returns the count. */
+  public long countLock() {
+    return locks.incrementAndGet();
+  }
+
+  /** Leaves a lock's write-back until another host comes. False if one has come already. */
+  public boolean tryDeferWriteBack() {
+    if (visited) {
+      return false;
+    }
+    deferred = true; // first, so that either this thread or onVisited writes back
+    return !visited;
+  }
+
+  /** The write-back for {@link #onVisited} has ended. */
+  public void endDeferral() {
+    deferred = false;
+  }
+
+  public boolean hasDeferredWriteBack() {
+    return deferred;
+  }
+
+  /** Another host attaches the region. */
+  public void onVisited() {
+    visited = true;
+  }
+
+  /** Another host may have the file open until this time, in nanoseconds. */
+  public void borrowUntil(long nanos) {
+    borrowedUntil = nanos;
+  }
+
+  public boolean isBorrowedAt(long nanos) {
+    Long until = borrowedUntil;
+    return until != null && until - nanos > 0;
+  }
+
+  /**
+   * Has the kernel write back the changed pages, and keep them if it can. Waits as {@link #drop}
+   * does. A failure is left for {@link #takeUnreported}.
+   */
+  public void writeBack(PageDropper kernel) {
+    try {
+      if (mayBeDirty() && !kernel.tryWriteBack(inode)) {
+        drop(kernel);
+      }
+    } catch (FsException e) {
+      if (e.errno() == Errno.EINTR) {
+        drop(kernel); // an unlock must not overtake the stores
+      } else {
+        unreported.set(e);
+      }
+    } finally {
+      if (!writable) {
+        kernel.endWriteBacks(inode); // the last writer may have left before it began
+      }
+    }
+  }
+
+  /** A failure of {@link #writeBack} that no close(2) has reported; null if there is none. */
+  public @Nullable FsException takeUnreported() {
+    return unreported.getAndSet(null);
+  }
+
+  /**
+   * Drops the pages whose twins differ from the file, because another host has changed them. Waits
+   * as {@link #drop} does.
+   *
+   * @param buffer whose capacity is a multiple of 64 KiB
+   * @return the bytes that were dropped
+   */
+  public long dropChanged(Region region, TransferBuffer buffer) {
+    long[] starts;
+    synchronized (this) {
+      starts = twins.blockStarts();
+    }
+    long dropped = 0;
+    for (int next = 0; next < starts.length; ) {
+      long first = starts[next];
+      int count = 0;
+      while (next < starts.length
+          && starts[next] == first + count
+          && count < buffer.capacity() / PAGE) {
+        count += Twins.BLOCK_PAGES;
+        next++;
+      }
+      int read = ReadSink.readInto(region, first * PAGE, count * PAGE, buffer);
+      Memory.fill(buffer.address() + read, (long) count * PAGE - read, (byte) 0);
+      BitSet changed = changed(first, count, buffer.address());
+      for (int from = changed.nextSetBit(0); from >= 0; ) {
+        int to = changed.nextClearBit(from);
+        drop((first + from) * PAGE, (first + to) * PAGE);
+        from = changed.nextSetBit(to);
+      }
+      dropped += (long) changed.cardinality() * PAGE;
+    }
+    return dropped;
+  }
+
+  /** Which of these pages may differ in the kernel from the bytes at an address. */
+  private synchronized BitSet changed(long first, int count, long bytes) {
+    BitSet changed = new BitSet(count);
+    for (int i = 0; i < count; i++) {
+      long twin = twins.address(first + i);
+      if (twin != 0
+          && (twins.zeroedFrom(first + i) < PAGE
+              || !PageDiff.areEqual(twin, bytes + (long) i * PAGE, PAGE))) {
+        changed.set(i);
+      }
+    }
+    return changed;
+  }
+
   /**
    * Has the kernel write back and drop all pages. Waits for homes; see {@link
    * PageDropper#dropPages} for who may call it.
@@ -309,6 +507,7 @@ public final class InodePages {
     }
     if (from == 0 && to == Long.MAX_VALUE) {
       keptFrom.accumulateAndGet(now, Math::max);
+      keptBytes.set(0);
     }
   }
 

@@ -44,4 +44,14 @@ public final class PageDiff {
       }
     }
   }
+
+  /** Whether two ranges have the same bytes. The length is a multiple of 8. */
+  static boolean areEqual(long twin, long page, int length) {
+    for (int at = 0; at < length; at += Long.BYTES) {
+      if (Memory.getLong(twin + at) != Memory.getLong(page + at)) {
+        return false;
+      }
+    }
+    return true;
+  }
 }

@@ -13,4 +13,19 @@ public interface PageDropper {
    * @param length in bytes; Long.MAX_VALUE: to the end
    */
   void dropPages(InodeId inode, long offset, long length);
+
+  /**
+   * As {@link #dropPages} of the whole file, but the kernel keeps the pages. {@link #endWriteBacks}
+   * must follow some time.
+   *
+   * @return false if the kernel cannot be made to do that
+   * @throws io.regionfs.model.FsException EINTR; ENOSPC or EIO if a write-back has failed, which
+   *     the kernel then no longer reports to close(2)
+   */
+  default boolean tryWriteBack(InodeId inode) {
+    return false;
+  }
+
+  /** No program has the file open for writing any more. Does not wait. */
+  default void endWriteBacks(InodeId inode) {}
 }

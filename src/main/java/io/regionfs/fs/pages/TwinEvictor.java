@@ -77,12 +77,24 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     }
   }
 
+  /** See {@link InodePages#writeBack}. */
+  public void writeBack(InodePages pages) {
+    PageDropper listener = kernel;
+    if (listener != null) {
+      pages.writeBack(listener);
+    }
+  }
+
   /** Says whether pages of this file may have twins, so that dropping them frees memory. */
   void watch(InodePages pages, boolean now) {
     if (now) {
       watched.put(pages.inode(), pages);
     } else {
       watched.remove(pages.inode(), pages);
+      PageDropper listener = kernel;
+      if (listener != null) {
+        listener.endWriteBacks(pages.inode());
+      }
     }
   }
 

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Twins {
   private static final int PAGE = PageSlab.PAGE_BYTES;
-  private static final int BLOCK_PAGES = 16;
+  static final int BLOCK_PAGES = 16;
   private static final long NO_BLOCK = -1;
 
   private final Map<Long, Block> blocks = new LinkedHashMap<>();
@@ -77,6 +77,11 @@ public final class Twins {
   int zeroedFrom(long page) {
     Block block = block(page / BLOCK_PAGES);
     return block == null ? PAGE : block.zeroedFrom[inBlock(page)];
+  }
+
+  /** The first page of each block that has twins, in ascending order. */
+  long[] blockStarts() {
+    return blocks.keySet().stream().mapToLong(number -> number * BLOCK_PAGES).sorted().toArray();
   }
 
   /** Records that the whole twin is equal to the kernel's page again. */

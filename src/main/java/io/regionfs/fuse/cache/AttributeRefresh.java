@@ -7,7 +7,6 @@ import io.regionfs.posix.Memory;
 import io.regionfs.threads.DaemonThreads;
 import java.util.ArrayDeque;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -88,7 +87,7 @@ public final class AttributeRefresh {
   }
 
   private void ask(InodeId inode) {
-    int file = inodes.open(inode, List.of());
+    int file = inodes.openByHandle(inode);
     if (file < 0) {
       LOG.debug("inode {} is not refreshed: the kernel does not know it", inode);
       return;

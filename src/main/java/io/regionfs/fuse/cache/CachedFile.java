@@ -7,7 +7,6 @@ import io.regionfs.model.InodeId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -16,15 +15,12 @@ import org.jspecify.annotations.Nullable;
  * Safe for use by many threads; the monitor is never held during a wait.
  */
 final class CachedFile {
-  static final long UNKNOWN_SIZE = -1;
-
-  /** The {@link #size} if the kernel may know any. */
-  static final long ANY_SIZE = Long.MAX_VALUE;
-
   /** No more threads are recorded that may have mapped the file. */
   private static final int MOST_USERS = 16;
 
   final InodeId inode;
+  final KernelSize size = new KernelSize();
+  final RecentReads reads = new RecentReads();
 
   /** Held while the kernel's size and pages are corrected. Only such work waits for it. */
   final ReentrantLock revalidation = new ReentrantLock();
@@ -60,15 +56,17 @@ final class CachedFile {
 
   private volatile boolean current;
 
-  /** The kernel's size of the file is at most this. */
-  @GuardedBy("this")
-  private long size = UNKNOWN_SIZE;
+  /** Whether a descriptor that can be mapped has been opened. */
+  volatile boolean mappable;
+
+  /** Whether the kernel has got any page since this object was made. */
+  volatile boolean hasPages;
+
+  /** Whether a lock has corrected the size under a lease that has not ended since. */
+  volatile boolean sizeFollowed;
 
   /** The attributes that the kernel was told last. */
   private volatile @Nullable Attributes told;
-
-  /** Counts beginnings and ends of {@link Revalidation#shorten}, which takes no lock. */
-  final AtomicLong shortenings = new AtomicLong();
 
   @GuardedBy("this")
   private int misses;
@@ -81,6 +79,13 @@ final class CachedFile {
     opens++;
     writers += write ? 1 : 0;
     usedBy(thread);
+  }
+
+  /** An earlier process has opened the file. */
+  void onInherited() {
+    mappable = true;
+    hasPages = true;
+    size.onInherited();
   }
 
   synchronized void closed(boolean write) {
@@ -146,7 +151,7 @@ final class CachedFile {
     readers.add(file);
     cachedReaders = cachedReaders + 1;
     cachedWriters = cachedWriters + (write ? 1 : 0);
-    size = Math.max(size, mostSize);
+    size.mayBe(mostSize);
     if (told == null) {
       told = attributes;
     }
@@ -157,7 +162,7 @@ final class CachedFile {
     cachedReaders = cachedReaders - (cached ? 1 : 0);
     cachedWriters = cachedWriters - (cached && write ? 1 : 0);
     if (readers.isEmpty()) {
-      size = UNKNOWN_SIZE;
+
       told = null;
     }
   }
@@ -187,6 +192,10 @@ final class CachedFile {
 
   synchronized int readers() {
     return readers.size();
+  }
+
+  synchronized void onSizeFollowed(long since) {
+    sizeFollowed = generation == since;
   }
 
   long generation() {
@@ -219,32 +228,6 @@ final class CachedFile {
     generation = generation + 1;
     current = false;
     return was;
-  }
-
-  /** As {@link #revoke}, because this host has changed bytes before this offset. */
-  synchronized boolean written(long end) {
-    mayKnowSize(end);
-    return revoke();
-  }
-
-  synchronized long size() {
-    return size;
-  }
-
-  /** The kernel may take this as the size. */
-  synchronized void mayKnowSize(long bytes) {
-    if (!readers.isEmpty()) {
-      size = Math.max(size, bytes);
-    }
-  }
-
-  /**
-   * The kernel has this size now.
-   *
-   * @param before the value of {@link #size} before the home was asked
-   */
-  synchronized void resized(long before, long bytes) {
-    size = size == before ? bytes : Math.max(size, bytes);
   }
 
   @Nullable Attributes told() {

@@ -7,6 +7,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,11 +43,9 @@ public final class KernelCacheShard {
 
   private static final int FIELDS = 4;
 
-  /** In the note of an inode, above its latest permissions: the kernel has taken them. */
-  private static final long SETTLED = 1L << Integer.SIZE;
-
   private final KernelNotifier notifier;
   private final KernelNames names;
+  private final LongSupplier clock;
 
   /** Counts how often attributes or names of any inode were dropped. */
   private volatile long drops;
@@ -87,8 +87,9 @@ public final class KernelCacheShard {
   @GuardedBy("this")
   private long sweptAt;
 
-  KernelCacheShard(KernelNotifier notifier, KernelNames names, long now) {
-    this.sweptAt = now;
+  KernelCacheShard(KernelNotifier notifier, KernelNames names, LongSupplier clock) {
+    this.clock = clock;
+    this.sweptAt = clock.getAsLong();
     this.names = names;
     this.notifier = notifier;
   }
@@ -109,22 +110,14 @@ public final class KernelCacheShard {
     return known;
   }
 
-  /** An answer has these {@link KernelPermissions}. Returns whether the kernel has them already. */
-  synchronized boolean tellPermissions(long inode, int permissions) {
-    long note = lookups.note(inode);
-    if ((int) note != permissions) {
-      lookups.putNote(inode, Integer.toUnsignedLong(permissions));
-      return false;
+  /** Changes what {@link KernelPermissions} has noted of the inode, and returns the new note. */
+  synchronized long updateNote(long inode, LongUnaryOperator change) {
+    long before = lookups.note(inode);
+    long note = change.applyAsLong(before);
+    if (note != before) {
+      lookups.putNote(inode, note);
     }
-    return note >= SETTLED;
-  }
-
-  /** The kernel has them, unless it has been told others since. */
-  synchronized void settlePermissions(long inode, int permissions) {
-    long note = lookups.note(inode);
-    if ((int) note == permissions) {
-      lookups.putNote(inode, note | SETTLED);
-    }
+    return note;
   }
 
   /** The kernel has dropped this many lookups of the inode. */
@@ -151,13 +144,13 @@ public final class KernelCacheShard {
 
   /** Does the same for a name in this directory. Also refuses if it has changed recently. */
   synchronized KernelNames.@Nullable Entry giveName(
-      long directory, Name name, long inode, long mark, long now, long nanos) {
+      long directory, Name name, long inode, int thread, long mark, long now, long nanos) {
     int at = namesDropped[stripe(directory)] <= mark ? claim(directory, now) : FULL;
     if (at == FULL || fields[at + BUSY_UNTIL] - now > 0) {
       return null;
     }
     fields[at + NAMES_UNTIL] = later(fields[at + NAMES_UNTIL], now + nanos);
-    return names.add(directory, name, inode, now);
+    return names.add(directory, name, inode, thread, now, nanos);
   }
 
   /**
@@ -167,14 +160,6 @@ public final class KernelCacheShard {
     int at = claim(inode, now);
     if (at != FULL) {
       fields[at + ACLS] = 1;
-    }
-  }
-
-  /** Makes {@link #giveName} refuse, as after a change. */
-  synchronized void pauseNames(long directory, long now) {
-    int at = claim(directory, now);
-    if (at != FULL) {
-      fields[at + BUSY_UNTIL] = now + BUSY;
     }
   }
 
@@ -256,9 +241,9 @@ public final class KernelCacheShard {
     if (until - now <= 0 && fields[at + ACLS] == 0) {
       return now;
     }
-    fields[at + ATTRIBUTES_UNTIL] = now;
     fields[at + ACLS] = 0;
     boolean known = notifier.dropAttributes(inode);
+    fields[at + ATTRIBUTES_UNTIL] = clock.getAsLong(); // the kernel has used them until here
     return known || !lookups.contains(inode) ? now : later(until, now);
   }
 

@@ -4,11 +4,15 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.NodeIds;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
+import io.regionfs.threads.DaemonThreads;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.function.BiPredicate;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -52,7 +56,15 @@ import org.jspecify.annotations.Nullable;
  * further change within that second starts it again. A delegation to this node ends it.
  */
 public final class KernelCaches implements FileSystem.ForgetListener, AutoCloseable {
-  private static final long MARGIN = Duration.ofMillis(100).toNanos();
+  static final long MARGIN = Duration.ofMillis(100).toNanos();
+
+  /**
+   * A kernel that cannot expire names caches only those of directories, for this long, and only so
+   * many in one parent. After a recall, each walk has to compare them with the filesystem.
+   */
+  private static final long BRIEFLY = Duration.ofMillis(250).toNanos();
+
+  private static final int MOST_BRIEF_NAMES = 64;
 
   /** No lease is longer than this. It limits the number of inodes that are recorded. */
   static final long LONGEST = Duration.ofSeconds(30).toNanos();
@@ -65,9 +77,6 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   /** The mark if the node has no lease. No answer with it may be cached. */
   public static final long NOT_LEASED = -1;
 
-  private static final boolean CACHES_ABSENT_NAMES =
-      KernelNotifier.canDropAbsentNames(System.getProperty("os.version", ""));
-
   private static final int SHARD_BITS = 4;
   private static final long SPREAD = 0x9E3779B97F4A7C15L; // 2^64 / golden ratio
 
@@ -75,11 +84,17 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   private final KernelNotifier notifier;
   private final PageInvalidator pages;
   private final KernelNames names = new KernelNames();
+  private final OwnCalls ownCalls = new OwnCalls();
+  private final ForcedLookups forced = new ForcedLookups(names, ownCalls);
   private final NameInvalidator nameInvalidator;
   private final PageCache pageCache;
+  private final WriteBacks writeBacks;
+  private final HiddenDirectory hidden;
   private final KernelPermissions permissions;
   private final LongSupplier clock;
+  private volatile @Nullable KernelInodes mounted;
   private volatile @Nullable AttributeRefresh refresh;
+  private volatile HostFeatures features = HostFeatures.ALL;
 
   /** Whether the kernel may know inodes from an earlier process. */
   private volatile boolean inherited;
@@ -114,21 +129,31 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     this.fileSystem = fileSystem;
     this.notifier = new KernelNotifier(channel);
     this.pages = new PageInvalidator(channel, waiting, received);
-    this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, clock, waiting);
-    this.pageCache = new PageCache(fileSystem, pages, this::changed);
-    this.permissions = new KernelPermissions(this::shard, waiting);
+    this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, forced, clock, waiting);
+    this.pageCache = new PageCache(fileSystem, pages, ownCalls, this::changed);
+    this.writeBacks = new WriteBacks(notifier, this::openFile, waiting);
+    this.permissions = new KernelPermissions(this::shard, ownCalls, waiting);
+    this.hidden = new HiddenDirectory(notifier, this::shard);
     this.clock = clock;
     this.cachedUntil = clock.getAsLong();
     for (int i = 0; i < shards.length; i++) {
-      shards[i] = new KernelCacheShard(notifier, names, cachedUntil);
+      shards[i] = new KernelCacheShard(notifier, names, clock);
     }
+  }
+
+  /** Called before {@link #begin}, with the outcome of INIT. */
+  public void use(HostFeatures agreed) {
+    features = agreed;
+    nameInvalidator.use(agreed);
+  }
+
+  /** What the kernel offers to this mount. */
+  public HostFeatures features() {
+    return features;
   }
 
   /** Called after the answer to INIT and before the first request. */
   public void begin() {
-    if (!inherited) {
-      notifier.probe();
-    }
     fileSystem.onForget(this);
   }
 
@@ -136,13 +161,8 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
    * Called before {@link #begin} if an earlier process has made the mount. Its names and attributes
    * have expired.
    */
-  public void inherit(boolean dropsNames) {
+  public void inherit() {
     inherited = true;
-    notifier.probedBefore(dropsNames);
-  }
-
-  public boolean dropsNames() {
-    return notifier.canDropNames();
   }
 
   /**
@@ -182,16 +202,24 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   }
 
   /**
-   * Tests the directories and names, now suspect, under which a call may have found the inode in
+   * Offers the directories and names, now suspect, under which a call may have found the inode in
    * the kernel's cache before its request of this time.
    */
-  public boolean anySuspectName(InodeId inode, long time, BiPredicate<InodeId, Name> test) {
+  public void forEachSuspectName(InodeId inode, long time, BiConsumer<InodeId, Name> receiver) {
     for (SuspectInodes.Link link : names.suspectsOf(inode.value(), time)) {
-      if (test.test(new InodeId(link.directory()), link.name())) {
-        return true;
-      }
+      receiver.accept(new InodeId(link.directory()), link.name());
     }
-    return false;
+  }
+
+  /** See {@link NameInvalidator#awaitUnused}. */
+  public boolean awaitUnused(InodeId directory, Name name, InodeId file, Duration patience) {
+    return nameInvalidator.awaitUnused(directory.value(), name, file.value(), patience);
+  }
+
+  /** Called before the answer to a request that has removed a name. */
+  public void onRemoved(InodeId directory, Name name) {
+    names.onRemoved(directory.value(), name, now());
+    onNameChanged(directory);
   }
 
   /**
@@ -214,11 +242,19 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   public boolean lookedUp(InodeId nodeId, Attributes answer) {
     boolean known = shard(nodeId).lookedUp(nodeId.value());
     if (known) {
-      permissions.beforeAnswer(nodeId, answer, false);
+      permissions.beforeAnswer(nodeId, answer);
     } else {
       permissions.onSet(nodeId, answer);
     }
     return known || inherited;
+  }
+
+  public HiddenDirectory hidden() {
+    return hidden;
+  }
+
+  public OwnCalls ownCalls() {
+    return ownCalls;
   }
 
   public KernelPermissions permissions() {
@@ -261,31 +297,43 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
    *
    * @param inode null if the name is absent
    * @param known the result of {@link #lookedUp}: the answer may renew a name that the kernel has
+   * @param thread which gets the answer; 0 if it is not known
    */
   public NameGrant keepName(
-      InodeId directory, Name name, @Nullable InodeId inode, boolean known, long mark) {
-    boolean droppable = notifier.canDropNames() && (inode != null || CACHES_ABSENT_NAMES);
-    long leased = mark != NOT_LEASED && droppable ? leased(directory) : 0;
+      InodeId directory,
+      Name name,
+      @Nullable Attributes inode,
+      boolean known,
+      long mark,
+      int thread) {
+    long most = mark == NOT_LEASED ? 0 : longestForName(directory, inode);
+    long leased = most == 0 ? 0 : Math.min(most, leased(directory));
     if (leased <= 0) {
       return NameGrant.NONE;
     }
-    long number = inode == null ? KernelNames.ABSENT : inode.value();
+    long number = inode == null ? KernelNames.ABSENT : inode.inode().value();
     KernelNames.Entry entry =
-        shard(directory).giveName(directory.value(), name, number, mark, now(), leased);
+        shard(directory).giveName(directory.value(), name, number, thread, mark, now(), leased);
     if (entry == null) {
       return NameGrant.NONE;
     }
-    return new NameGrant(
-        leased,
-        () -> {
-          long now = now();
-          names.sent(entry, now + leased + MARGIN, known ? now + MARGIN : now);
-        });
+    return new NameGrant(leased, () -> names.sent(entry, now(), leased, known));
+  }
+
+  private long longestForName(InodeId directory, @Nullable Attributes inode) {
+    if (features.has(HostFeature.EXPIRE_ONLY)) {
+      return inode != null || features.has(HostFeature.DROP_ABSENT_NAMES) ? LONGEST : 0;
+    }
+    return inode != null
+            && inode.type() == FileType.DIRECTORY
+            && !names.hasAtLeast(directory.value(), MOST_BRIEF_NAMES, now())
+        ? BRIEFLY
+        : 0;
   }
 
   /** Called before the answer to a RENAME that has succeeded. */
   public void renamed(InodeId from, Name oldName, InodeId to, Name newName, boolean exchange) {
-    names.renamed(from.value(), oldName, to.value(), newName, exchange);
+    names.renamed(from.value(), oldName, to.value(), newName, exchange, now());
     onNameChanged(from);
     if (!from.equals(to)) {
       onNameChanged(to);
@@ -297,43 +345,28 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   /**
    * Called before each answer to GETATTR, with no lock held. Returns when the kernel has no
    * outdated name in this inode. {@link NameInvalidator#check} has the details.
-   *
-   * @param restartable whether the kernel would repeat the program's system call after ESTALE
    */
-  public void checkNames(InodeId inode, BooleanSupplier restartable) {
-    if (names.contains(inode.value())) {
+  public void checkNames(InodeId inode, int thread) {
+    if (ownCalls.includes(thread)) {
+      forced.beforeAttributes(inode, thread);
+    } else if (names.contains(inode.value())) {
       if (!isLeased(inode)) {
         names.suspect(inode.value()); // no recall comes after the end of a lease
       }
-      nameInvalidator.check(inode, restartable);
+      nameInvalidator.check(inode, thread);
     }
   }
 
   /**
-   * For a call that starts again after ESTALE from {@link #checkNames}: drops the suspect names
-   * that could stop the call a second time, unless the directory is locked.
+   * A request begins for which the kernel may hold the lock of this inode. {@link #onUnlocked} must
+   * follow.
    */
-  public void drainNames(InodeId directory) {
-    nameInvalidator.drain(directory);
-  }
-
-  /**
-   * Lets the kernel cache no further name of the directory for a second, because repeated calls
-   * queue for its lock. They cannot release it again, so each would wait for the name that the one
-   * before has changed to expire.
-   */
-  public void pauseNames(InodeId directory) {
-    shard(directory).pauseNames(directory.value(), now());
-  }
-
-  /** Serves a request for which the kernel may hold the lock of this inode. */
-  public void whileLocked(InodeId inode, Runnable request) {
+  public void onLocked(InodeId inode) {
     nameInvalidator.locked(inode.value());
-    try {
-      request.run();
-    } finally {
-      nameInvalidator.unlocked(inode.value());
-    }
+  }
+
+  public void onUnlocked(InodeId inode) {
+    nameInvalidator.unlocked(inode.value());
   }
 
   /**
@@ -429,13 +462,17 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
 
   /** Programs can use the mount from now on. */
   public void mountedAt(Path mountPoint) {
-    KernelInodes inodes = new KernelInodes(mountPoint);
+    KernelInodes inodes = new KernelInodes(mountPoint, hidden);
+    if (inherited) {
+      DaemonThreads.start(inodes::prepare, "fuse-prepare"); // no request is served yet
+    } else {
+      inodes.prepare();
+    }
+    mounted = inodes;
     pageCache.mounted(inodes);
-    permissions.reachBy(inodes);
+    ownCalls.reachBy(inodes);
     refresh = new AttributeRefresh(inodes);
-    // Since Linux 6.16 the kernel can drop names, and waits for WRITE requests that it sent
-    // earlier.
-    if (!notifier.canDropNames()) {
+    if (!features.has(HostFeature.AWAITS_WRITEBACK)) {
       pages.awaitWritesAt(mountPoint);
     }
   }
@@ -451,16 +488,44 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     pages.drop(inode.value(), offset, length);
   }
 
+  @Override
+  public boolean tryWriteBack(InodeId inode) {
+    return writeBacks.tryWriteBack(inode);
+  }
+
+  @Override
+  public void endWriteBacks(InodeId inode) {
+    writeBacks.end(inode);
+  }
+
+  @Override
+  public boolean hasCurrentPages(InodeId inode) {
+    return pageCache.isCurrent(inode);
+  }
+
+  private int openFile(InodeId inode) {
+    KernelInodes inodes = mounted;
+    return inodes == null ? -1 : inodes.openFile(inode);
+  }
+
+  public WriteBacks writeBacks() {
+    return writeBacks;
+  }
+
   /** The number of threads that wait for the kernel to drop pages, names or permissions. */
   public int droppingPages() {
-    return pages.inFlight() + nameInvalidator.inFlight() + permissions.inFlight();
+    return pages.inFlight()
+        + writeBacks.inFlight()
+        + nameInvalidator.inFlight()
+        + ownCalls.inFlight();
   }
 
   /** From now on {@link #dropPages} does nothing, because the mount is about to be closed. */
   public void stopDroppingPages() {
     pages.stop();
+    writeBacks.stop();
     nameInvalidator.stop();
-    permissions.reachBy(null);
+    ownCalls.reachBy(null);
   }
 
   private KernelCacheShard shard(InodeId inode) {
@@ -471,6 +536,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   @Override
   public void close() {
     refresh = null;
+    writeBacks.stop();
     pageCache.close();
     pages.close();
     nameInvalidator.close();

@@ -4,9 +4,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.SharedMappings;
-import java.io.File;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 import java.util.function.BiPredicate;
 
@@ -17,7 +15,7 @@ import java.util.function.BiPredicate;
  * <p>Source: fuse_encode_fh in fs/fuse/inode.c, open_by_handle_at(2), statx(2).
  */
 public final class KernelInodes {
-  private static final int O_PATH = 010000000;
+  static final int O_PATH = 010000000;
   private static final int FILEID_INO64_GEN = 0x81;
   private static final int HANDLE_BYTES = 12;
   private static final int AT_STATX_FORCE_SYNC = 0x2000;
@@ -37,6 +35,7 @@ public final class KernelInodes {
 
   private final Path mountPoint;
   private final long device;
+  private final HiddenDirectory hidden;
 
   /**
    * @param device the major number in the low half, the minor one in the high half
@@ -47,7 +46,8 @@ public final class KernelInodes {
     }
   }
 
-  KernelInodes(Path mountPoint) {
+  KernelInodes(Path mountPoint, HiddenDirectory hidden) {
+    this.hidden = hidden;
     this.mountPoint = mountPoint;
     this.device = deviceOf(mountPoint);
   }
@@ -57,39 +57,26 @@ public final class KernelInodes {
     return stat(0, mountPoint.toString(), LibC.AT_STATX_DONT_SYNC).device;
   }
 
+  /** Has the kernel learn the way of {@link #openFile}, for which it needs the root's lock once. */
+  void prepare() {
+    int directory = hidden.open(mountPoint);
+    if (directory >= 0) {
+      LibC.INSTANCE.close(directory);
+    }
+  }
+
   /**
-   * Opens an inode that the kernel knows, with O_PATH. This goes through a descriptor of one of the
-   * threads, or else by a file handle, which only root may do.
+   * Opens a regular file that the kernel knows, with O_PATH. The kernel drops its attributes. If it
+   * has evicted the {@link HiddenDirectory}, this waits for the root's lock.
    *
-   * @return a descriptor, which the caller closes; negative if there is no way to the inode
+   * @return a descriptor, which the caller closes; negative if the mount point leads elsewhere
    */
-  int open(InodeId inode, List<Integer> threads) {
-    for (int thread : threads) {
-      int found = openThrough(inode, thread);
-      if (found >= 0) {
-        return found;
-      }
-    }
-    return openByHandle(inode);
+  int openFile(InodeId inode) {
+    return hidden.open(mountPoint, inode);
   }
 
-  private int openThrough(InodeId inode, int thread) {
-    String directory = "/proc/" + thread + "/fd/";
-    String[] descriptors = new File(directory).list();
-    for (int i = 0; descriptors != null && i < descriptors.length; i++) {
-      int file = LibC.INSTANCE.open(directory + descriptors[i], O_PATH | LibC.O_CLOEXEC, 0);
-      if (file >= 0) {
-        Stat found = known(file);
-        if (found.device == device && found.inode == inode.value()) {
-          return file;
-        }
-        LibC.INSTANCE.close(file);
-      }
-    }
-    return -1;
-  }
-
-  private int openByHandle(InodeId inode) {
+  /** As {@link #openFile}, for an inode of any type. Needs CAP_DAC_READ_SEARCH. */
+  int openByHandle(InodeId inode) {
     int root = LibC.INSTANCE.open(mountPoint.toString(), LibC.O_DIRECTORY | LibC.O_CLOEXEC, 0);
     if (root < 0) {
       return root;
@@ -108,6 +95,20 @@ public final class KernelInodes {
       Memory.free(handle);
       LibC.INSTANCE.close(root);
     }
+  }
+
+  /** Opens the root with O_PATH; negative if the mount point leads elsewhere. */
+  int openRoot() {
+    return closeIfForeign(LibC.INSTANCE.open(mountPoint.toString(), O_PATH | LibC.O_CLOEXEC, 0));
+  }
+
+  /** Returns the descriptor if it is of this mount, and otherwise a negative number. */
+  int closeIfForeign(int file) {
+    if (file >= 0 && known(file).device != device) {
+      LibC.INSTANCE.close(file);
+      return -1;
+    }
+    return file;
   }
 
   /** The attributes that the kernel has, without a request. All are 0 if this fails. */

@@ -46,6 +46,18 @@ final class KernelNames {
 
     private boolean wrong;
 
+    /** No walk finds the dentry, but a rename in progress may still hold it. */
+    private boolean unhashed;
+
+    /** From then on, the kernel has made the dentry for each answer that was sent. */
+    private long receivedAt;
+
+    /** The thread for which all answers on their way are; 0 if there is no such thread. */
+    private int receiver;
+
+    /** That thread has sent its next request. */
+    private boolean confirmed;
+
     /** The kernel has given the dentry another name. */
     private boolean renamed;
 
@@ -54,10 +66,24 @@ final class KernelNames {
       this.name = name;
       this.until = now;
       this.settledAt = now;
+      this.receivedAt = now;
     }
 
     private boolean hasExpired(long now) {
       return unsent == 0 && until - now <= 0;
+    }
+
+    private boolean isReceived(long now) {
+      return confirmed || (unsent == 0 && receivedAt - now <= 0);
+    }
+
+    private Suspect at(long now) {
+      return new Suspect(this, inode, isSettled(now), isReceived(now), wrong, unhashed);
+    }
+
+    /** The kernel drops the name when it gets the answer that is about to be sent. */
+    private void endSoon(long now) {
+      until = now + Math.min(until - now, KernelCaches.MARGIN);
     }
 
     private boolean isSettled(long now) {
@@ -69,9 +95,17 @@ final class KernelNames {
    * The state of a suspect name at one moment.
    *
    * @param settled no answer to a LOOKUP is on its way, so it is enough to expire the name
+   * @param received no answer on its way can make a new dentry
    * @param wrong the name has changed
+   * @param unhashed no walk finds the dentry any more
    */
-  record Suspect(Entry entry, long inode, boolean settled, boolean wrong) {}
+  record Suspect(
+      Entry entry,
+      long inode,
+      boolean settled,
+      boolean received,
+      boolean wrong,
+      boolean unhashed) {}
 
   private static final class Directory {
     Map<Name, Entry> valid = new HashMap<>();
@@ -101,9 +135,12 @@ final class KernelNames {
   /**
    * Records an answer before it is sent. {@link #sent} must follow.
    *
+   * @param thread which gets the answer; 0 if it is not known
+   * @param nanos for how long the answer lets the kernel cache the name
    * @return null if the kernel may not cache the name
    */
-  synchronized @Nullable Entry add(long directory, Name name, long inode, long now) {
+  synchronized @Nullable Entry add(
+      long directory, Name name, long inode, int thread, long now, long nanos) {
     if (size >= sweepAt && (size < MOST || now - sweptAt > PAUSE)) {
       sweep(now);
     }
@@ -121,15 +158,34 @@ final class KernelNames {
       size++;
     }
     entry.inode = inode;
+    // Calls can use the name long before the answering thread gets to report it as sent.
+    entry.until = KernelCacheShard.later(entry.until, now + nanos);
     entry.renamed = false;
+    entry.receiver = entry.receiver == thread || entry.isReceived(now) ? thread : 0;
+    entry.confirmed = false;
     entry.unsent++;
     return entry;
   }
 
-  synchronized void sent(Entry entry, long until, long settledAt) {
+  /** Whether the kernel may have so many names of the directory. */
+  synchronized boolean hasAtLeast(long directory, int count, long now) {
+    Directory names = directories.get(directory);
+    if (names != null && names.valid.size() >= count) {
+      removeExpired(names.valid, now);
+    }
+    return names != null && names.valid.size() >= count;
+  }
+
+  /**
+   * @param nanos for how long the answer lets the kernel cache the name
+   * @param renews whether the kernel may have had the dentry before
+   */
+  synchronized void sent(Entry entry, long now, long nanos, boolean renews) {
+    long received = now + KernelCaches.MARGIN;
     entry.unsent--;
-    entry.until = KernelCacheShard.later(entry.until, until);
-    entry.settledAt = KernelCacheShard.later(entry.settledAt, settledAt);
+    entry.until = KernelCacheShard.later(entry.until, received + nanos);
+    entry.settledAt = KernelCacheShard.later(entry.settledAt, renews ? received : now);
+    entry.receivedAt = KernelCacheShard.later(entry.receivedAt, received);
     Directory names = directories.get(entry.directory);
     if (names != null && names.suspect.get(entry.name) == entry) {
       index(entry);
@@ -153,13 +209,22 @@ final class KernelNames {
    * The kernel renames, and the new name is cached for as long as the old one would have been. In
    * another directory it is suspect, because it was not given under the lease of that directory.
    */
-  synchronized void renamed(long from, Name oldName, long to, Name newName, boolean exchange) {
+  synchronized void renamed(
+      long from, Name oldName, long to, Name newName, boolean exchange, long now) {
     boolean leased = from == to && !hasSuspects(from);
     Entry source = find(from, oldName);
     Entry target = find(to, newName);
-    replace(to, newName, source, leased);
+    replace(to, newName, source, leased, now);
     if (exchange) {
-      replace(from, oldName, target, leased);
+      replace(from, oldName, target, leased, now);
+    }
+  }
+
+  /** Called before the answer to a request that has removed the name. */
+  synchronized void onRemoved(long directory, Name name, long now) {
+    Entry entry = find(directory, name);
+    if (entry != null) {
+      entry.endSoon(now);
     }
   }
 
@@ -170,7 +235,7 @@ final class KernelNames {
   }
 
   @GuardedBy("this")
-  private void replace(long directory, Name name, @Nullable Entry moved, boolean valid) {
+  private void replace(long directory, Name name, @Nullable Entry moved, boolean valid, long now) {
     Directory names = directories.get(directory);
     if (names != null && (names.valid.remove(name) != null || names.suspect.remove(name) != null)) {
       size--;
@@ -183,6 +248,8 @@ final class KernelNames {
     Entry entry = new Entry(directory, name, moved.settledAt);
     entry.inode = moved.inode;
     entry.until = moved.until;
+    entry.receivedAt = now + KernelCaches.MARGIN;
+    moved.endSoon(now);
     if (moved.unsent > 0) {
       entry.until += KernelCaches.LONGEST; // it is not known yet when the answer will be sent
       entry.settledAt = entry.until;
@@ -237,7 +304,7 @@ final class KernelNames {
     if (names != null) {
       removeExpired(names.suspect, now);
       for (Entry entry : names.suspect.values()) {
-        suspects.add(new Suspect(entry, entry.inode, entry.isSettled(now), entry.wrong));
+        suspects.add(entry.at(now));
       }
     }
     return suspects;
@@ -248,9 +315,40 @@ final class KernelNames {
     return find(directory, entry.name) == entry && !entry.hasExpired(now);
   }
 
-  /** The filesystem has another inode under this suspect name. */
-  synchronized void markWrong(Entry entry) {
-    entry.wrong = true;
+  /** Null if the name is not suspect. */
+  synchronized @Nullable Suspect suspectNamed(long directory, Name name, long now) {
+    Directory names = directories.get(directory);
+    Entry entry = names == null ? null : names.suspect.get(name);
+    return entry == null ? null : entry.at(now);
+  }
+
+  /** A thread that sends a request has received its earlier answers. */
+  synchronized void onRequest(long directory, int thread) {
+    Directory names = directories.get(directory);
+    if (names != null && thread != 0) {
+      for (Entry entry : names.suspect.values()) {
+        entry.confirmed |= entry.receiver == thread;
+      }
+    }
+  }
+
+  /**
+   * @param wrong whether the filesystem has another inode under this suspect name
+   */
+  synchronized void mark(Entry entry, boolean wrong) {
+    entry.wrong = wrong;
+  }
+
+  synchronized void onUnhashed(Entry entry) {
+    entry.unhashed = true;
+  }
+
+  /** No call in progress has found the inode under this name, unless the name is recorded. */
+  synchronized void onUnused(long directory, Name name, long inode) {
+    Entry entry = find(directory, name);
+    if (entry == null || entry.inode != inode) {
+      byInode.remove(inode, directory, name);
+    }
   }
 
   /** The kernel has dropped this suspect name. */

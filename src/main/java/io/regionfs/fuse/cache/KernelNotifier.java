@@ -6,7 +6,6 @@ import io.regionfs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidEntry;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
 import io.regionfs.model.Name;
-import io.regionfs.posix.KernelRelease;
 import io.regionfs.posix.Memory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,7 +23,6 @@ public final class KernelNotifier implements AutoCloseable {
   private static final int ENOTCONN = 107;
   static final int INVAL_INODE = 2;
   private static final int INVAL_ENTRY = 3;
-  private static final int INC_EPOCH = 8;
 
   private final FuseChannel channel;
 
@@ -34,42 +32,11 @@ public final class KernelNotifier implements AutoCloseable {
   @GuardedBy("this")
   private boolean closed;
 
-  private volatile boolean modern;
-
   /**
    * @param channel the caller closes it, after this object
    */
   KernelNotifier(FuseChannel channel) {
     this.channel = channel;
-  }
-
-  /**
-   * Finds out whether the kernel is Linux 6.16 or later, by a notice that is new in it. Called
-   * after the answer to INIT. Later this notice would detach all mounts inside this one.
-   */
-  synchronized void probe() {
-    modern = !closed && write(message, INC_EPOCH, Header.BYTES) == 0;
-    LOG.debug("The kernel {} cache names", modern ? "may" : "may not");
-  }
-
-  /** Instead of {@link #probe}, for a mount that is in use. */
-  void probedBefore(boolean dropsNames) {
-    modern = dropsNames;
-  }
-
-  /** Whether {@link #dropName} can be relied on. If not, the kernel may not cache any names. */
-  boolean canDropNames() {
-    return modern;
-  }
-
-  /**
-   * Whether {@link #dropName} works for absent names in this release of Linux. From 6.19 on it
-   * leaves them cached. The correction is in 7.2, and only in some updates of the releases between.
-   */
-  static boolean canDropAbsentNames(String release) {
-    return KernelRelease.parse(release)
-        .filter(one -> !one.isAtLeast(6, 19) || one.isAtLeast(7, 2))
-        .isPresent();
   }
 
   /**

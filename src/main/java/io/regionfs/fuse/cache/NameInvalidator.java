@@ -2,12 +2,16 @@ package io.regionfs.fuse.cache;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fs.FileSystem;
+import io.regionfs.fs.OpenDirectory;
 import io.regionfs.fuse.cache.KernelNames.Entry;
 import io.regionfs.fuse.cache.KernelNames.Suspect;
 import io.regionfs.fuse.protocol.NodeIds;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.HashMap;
@@ -15,6 +19,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
@@ -22,9 +28,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Makes sure that no path walk uses a name that has changed.
@@ -42,9 +46,12 @@ import org.jspecify.annotations.Nullable;
  *       the notice. Such a name is compared with the filesystem until it has settled. If it has
  *       changed, it is removed and not only expired.
  *   <li>The program that sent GETATTR may hold the lock itself, for example in mkdir(2). So the
- *       names are also compared while the notices make no progress. If one has changed, the program
- *       gets ESTALE, on which the kernel releases the lock and repeats the call.
+ *       names are also compared while the notices make no progress. Those that have changed go by
+ *       {@link ForcedLookups}.
  * </ul>
+ *
+ * <p>A kernel that cannot expire names gets no notices for them, because it would take a working
+ * directory for removed. Its suspect names are always compared.
  *
  * <p>Thread-safe. Source: fuse_permission, fuse_dentry_revalidate and fuse_reverse_inval_entry in
  * fs/fuse/dir.c.
@@ -54,7 +61,16 @@ final class NameInvalidator implements AutoCloseable {
   private static final long STEP = Duration.ofMillis(2).toNanos();
 
   /** A notice that takes longer is taken to wait for a program that waits in {@link #check}. */
-  private static final long BLOCKED = Duration.ofMillis(20).toNanos();
+  private static final long BLOCKED = Duration.ofMillis(4).toNanos();
+
+  /** Names are compared for this long before the notices get another chance. */
+  private static final long TURN = Duration.ofMillis(20).toNanos();
+
+  /** Listing so many names costs about as much as asking for one. */
+  private static final int LISTED_PER_LOOKUP = 64;
+
+  /** No dentry has it, so a notice with this name only waits for the lock. */
+  private static final Name NO_NAME = Name.of(".regionfs-" + UUID.randomUUID());
 
   /**
    * Stands for the inode of a name that gives an error. That must not fail walks to other names.
@@ -67,6 +83,7 @@ final class NameInvalidator implements AutoCloseable {
   private final FileSystem fileSystem;
   private final KernelNames names;
   private final KernelNotifier notifier;
+  private final ForcedLookups forced;
   private final LongSupplier clock;
   private final Runnable waiting;
   private final ExecutorService threads =
@@ -77,6 +94,7 @@ final class NameInvalidator implements AutoCloseable {
 
   private final AtomicInteger inFlight = new AtomicInteger();
   private volatile boolean stopped;
+  private volatile boolean expires = true;
 
   @GuardedBy("this")
   private final Map<Long, Pass> passes = new HashMap<>();
@@ -106,59 +124,94 @@ final class NameInvalidator implements AutoCloseable {
       FileSystem fileSystem,
       KernelNames names,
       KernelNotifier notifier,
+      ForcedLookups forced,
       LongSupplier clock,
       Runnable waiting) {
     this.fileSystem = fileSystem;
     this.names = names;
     this.notifier = notifier;
     this.clock = clock;
+    this.forced = forced;
     this.waiting = waiting;
+  }
+
+  /** Called before the first request. */
+  void use(HostFeatures features) {
+    expires = features.has(HostFeature.EXPIRE_ONLY);
   }
 
   /**
    * Returns when the kernel has no name of the directory that changed before this call. At the
    * latest that is when the names expire.
    *
-   * @param restartable whether the kernel repeats the system call after ESTALE
-   * @throws FsException ESTALE if the caller may hold the lock that is needed to drop a name
+   * @param thread whose request waits
    */
-  void check(InodeId directory, BooleanSupplier restartable) {
+  void check(InodeId directory, int thread) {
     if (!names.hasSuspects(directory.value())) {
       return;
     }
     inFlight.incrementAndGet();
     try {
       waiting.run();
+      names.onRequest(directory.value(), thread);
       Set<Entry> right = new HashSet<>();
+      boolean listed = false;
       List<Suspect> open = unchecked(directory, right);
-      while (!open.isEmpty()) {
-        Pass pass = open.stream().anyMatch(NameInvalidator::isDroppable) ? start(directory) : null;
-        if (pass == null || !await(pass)) {
-          compare(directory, open, right, pass, restartable);
+      for (; !open.isEmpty(); open = unchecked(directory, right)) {
+        Pass pass = open.stream().anyMatch(this::isDroppable) ? start(directory) : null;
+        if (pass != null && await(pass)) {
+          continue;
         }
-        open = unchecked(directory, right);
+        boolean blocked = pass != null && pass.isBlocked();
+        if (blocked && !listed && open.size() > LISTED_PER_LOOKUP) {
+          listed = true;
+          compareWithListing(directory, open, right);
+        }
+        compare(directory, open, right);
+        if (blocked || !expires) {
+          force(directory, unchecked(directory, right));
+        }
       }
     } finally {
       inFlight.decrementAndGet();
     }
   }
 
-  /** Returns when no suspect name is left, or when the caller seems to hold the lock. */
-  void drain(InodeId directory) {
+  private void force(InodeId directory, List<Suspect> open) {
+    // Where names can expire, a READDIRPLUS on its way might bring the dentry back.
+    List<Suspect> wrong =
+        open.stream().filter(name -> name.wrong() && (name.received() || !expires)).toList();
+    wrong.forEach(name -> forced.advance(directory, name));
+    if (!wrong.isEmpty()) {
+      LockSupport.parkNanos(this, RETRY);
+    }
+  }
+
+  /**
+   * Waits until no call can be using a name that a file has lost. A rename would hold the lock of
+   * the directory.
+   *
+   * @return false if the directory stays locked
+   */
+  boolean awaitUnused(long directory, Name name, long inode, Duration patience) {
+    CompletableFuture<Boolean> done = new CompletableFuture<>();
     inFlight.incrementAndGet();
     try {
       waiting.run();
-      List<Suspect> left = unchecked(directory, Set.of());
-      for (; !left.isEmpty(); left = unchecked(directory, Set.of())) {
-        if (left.stream().anyMatch(NameInvalidator::isDroppable)) {
-          Pass pass = start(directory);
-          if (!await(pass) && pass.isBlocked()) {
-            return;
-          }
-        } else {
-          LockSupport.parkNanos(this, STEP);
-        }
-      }
+      execute(
+          () -> {
+            Suspect cached =
+                expires ? names.suspectNamed(directory, name, clock.getAsLong()) : null;
+            if (cached != null && cached.inode() == inode) {
+              notifier.dropName(directory, name, cached.settled());
+              names.dropped(directory, cached.entry());
+            } else {
+              notifier.dropName(directory, NO_NAME, false);
+            }
+            names.onUnused(directory, name, inode);
+            done.complete(true);
+          });
+      return OwnCalls.await(done, patience);
     } finally {
       inFlight.decrementAndGet();
     }
@@ -166,12 +219,12 @@ final class NameInvalidator implements AutoCloseable {
 
   private List<Suspect> unchecked(InodeId directory, Set<Entry> right) {
     List<Suspect> suspects = names.suspects(directory.value(), clock.getAsLong());
-    suspects.removeIf(suspect -> right.contains(suspect.entry()));
+    suspects.removeIf(suspect -> suspect.unhashed() || right.contains(suspect.entry()));
     return suspects;
   }
 
-  private static boolean isDroppable(Suspect suspect) {
-    return suspect.settled() || suspect.wrong();
+  private boolean isDroppable(Suspect suspect) {
+    return expires && (suspect.settled() || suspect.wrong());
   }
 
   /** Waits for as long as the pass makes progress. Returns whether it has ended. */
@@ -192,31 +245,48 @@ final class NameInvalidator implements AutoCloseable {
    * Asks the filesystem for suspect names. That may take a call for each, so it ends as soon as
    * notices can do the work.
    */
-  private void compare(
-      InodeId directory,
-      List<Suspect> suspects,
-      Set<Entry> right,
-      @Nullable Pass pass,
-      BooleanSupplier restartable) {
+  private void compare(InodeId directory, List<Suspect> suspects, Set<Entry> right) {
     long began = System.nanoTime();
-    boolean wrong = suspects.stream().anyMatch(Suspect::wrong);
-    for (int i = 0; i < suspects.size() && !wrong && System.nanoTime() - began < BLOCKED; i++) {
+    for (int i = 0; i < suspects.size() && System.nanoTime() - began < TURN; i++) {
       Suspect suspect = suspects.get(i);
-      if (names.isCached(directory.value(), suspect.entry(), clock.getAsLong())) {
+      if (!suspect.wrong()
+          && !right.contains(suspect.entry())
+          && names.isCached(directory.value(), suspect.entry(), clock.getAsLong())) {
         long current = current(directory, suspect);
         if (current == suspect.inode()) {
           right.add(suspect.entry());
         } else if (current == UNKNOWN) {
           LockSupport.parkNanos(this, STEP); // the name settles, and is expired then
         } else {
-          names.markWrong(suspect.entry());
-          wrong = true;
+          names.mark(suspect.entry(), true);
         }
       }
     }
-    boolean unfinished = !suspects.stream().allMatch(suspect -> right.contains(suspect.entry()));
-    if (unfinished && pass != null && pass.isBlocked() && restartable.getAsBoolean()) {
-      throw new FsException(Errno.ESTALE, "names have changed while the directory is locked");
+  }
+
+  /** Finds the unchanged ones among many names. It does not read all of a far larger directory. */
+  private void compareWithListing(InodeId directory, List<Suspect> suspects, Set<Entry> right) {
+    Map<Name, Suspect> unseen = new HashMap<>();
+    suspects.forEach(suspect -> unseen.put(suspect.entry().name, suspect));
+    AtomicInteger left = new AtomicInteger(LISTED_PER_LOOKUP * suspects.size());
+    try (OpenDirectory listing = fileSystem.openDirectory(directory)) {
+      listing.list(
+          OpenDirectory.AFTER_DOTS,
+          (name, inode, type, cookie) -> {
+            Suspect suspect = unseen.remove(Name.of(name));
+            if (suspect != null && suspect.inode() == inode.value()) {
+              right.add(suspect.entry());
+            }
+            return left.decrementAndGet() > 0;
+          });
+    } catch (FsException e) {
+      rethrowIfAborted(e);
+      return; // each name is asked for
+    }
+    if (left.get() > 0) {
+      unseen.values().stream()
+          .filter(suspect -> suspect.inode() == KernelNames.ABSENT)
+          .forEach(suspect -> right.add(suspect.entry()));
     }
   }
 
@@ -224,35 +294,36 @@ final class NameInvalidator implements AutoCloseable {
     try {
       return fileSystem.inodeOf(NodeIds.inode(directory), suspect.entry().name).value();
     } catch (FsException e) {
-      if (e.errno() == Errno.EINTR || e.errno() == Errno.ETIMEDOUT) {
-        throw e;
-      }
+      rethrowIfAborted(e);
       return e.errno() == Errno.ENOENT ? KernelNames.ABSENT : UNKNOWN;
+    }
+  }
+
+  private static void rethrowIfAborted(FsException e) {
+    if (e.errno() == Errno.EINTR || e.errno() == Errno.ETIMEDOUT) {
+      throw e;
     }
   }
 
   /** The pass that is running for the directory, or a new one. */
   private synchronized Pass start(InodeId directory) {
-    if (stopped) {
-      throw new FsException(Errno.ENOTCONN, "the mount is being closed");
-    }
     Pass running = passes.get(directory.value());
-    if (running != null) {
+    if (running != null && !stopped) {
       return running;
     }
     Pass pass = new Pass();
-    inFlight.incrementAndGet();
+    execute(() -> run(directory.value(), pass));
     passes.put(directory.value(), pass);
-    boolean started = false;
-    try {
-      threads.execute(() -> run(directory.value(), pass));
-      started = true;
-    } finally {
-      if (!started) {
-        end(directory.value(), pass);
-      }
-    }
     return pass;
+  }
+
+  private synchronized void execute(Runnable notices) {
+    if (stopped) {
+      throw new FsException(Errno.ENOTCONN, "the mount is being closed");
+    }
+    var sending = CompletableFuture.runAsync(notices, threads);
+    inFlight.incrementAndGet(); // until here, the caller has counted
+    var unused = sending.whenComplete((none, failure) -> inFlight.decrementAndGet());
   }
 
   private void run(long directory, Pass pass) {
@@ -289,7 +360,6 @@ final class NameInvalidator implements AutoCloseable {
 
   private synchronized void end(long directory, Pass pass) {
     passes.remove(directory);
-    inFlight.decrementAndGet();
     pass.ended.countDown();
   }
 

@@ -9,17 +9,17 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.HandleRecords;
+import io.regionfs.threads.DaemonThreads;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * Lets the kernel answer reads of other hosts' files from its page cache, and never with stale
- * bytes (decision 44).
+ * Lets the kernel answer reads from its page cache, and never with stale bytes (decision 44).
  *
  * <p>A file's pages are <em>current</em> if the kernel has read all of them under a lease that has
  * not ended since, and this host has not written the file since. An open under a lease is
@@ -39,18 +39,18 @@ import org.slf4j.LoggerFactory;
  * <p>Safe for use by many threads.
  */
 public final class PageCache {
-  private static final Logger LOG = LoggerFactory.getLogger(PageCache.class);
 
   private static final long NO_GENERATION = -1;
   private static final long STREAMED_BYTES = 16 << 20;
-
-  /** How often pages are read again because the file was truncated meanwhile. */
-  private static final int MOST_READS = 8;
 
   private final FileSystem fileSystem;
   private final PageInvalidator kernel;
   private final Consumer<InodeId> dropAttributes;
   private final CachedFiles files = new CachedFiles();
+  private final ExecutorService threads =
+      Executors.newCachedThreadPool(DaemonThreads.numbered("fuse-pages"));
+  private final SizeGrowth growth;
+  private final AnsweredSizes sizes;
   private final Revalidation revalidation;
   private final UnleasedFiles unleased;
   private final Prefetcher prefetcher = new Prefetcher();
@@ -68,12 +68,19 @@ public final class PageCache {
    */
   public record Counts(boolean enabled, long hits, long misses, long recalls) {}
 
-  PageCache(FileSystem fileSystem, PageInvalidator kernel, Consumer<InodeId> dropAttributes) {
+  PageCache(
+      FileSystem fileSystem,
+      PageInvalidator kernel,
+      OwnCalls ownCalls,
+      Consumer<InodeId> dropAttributes) {
     this.fileSystem = fileSystem;
     this.kernel = kernel;
     this.dropAttributes = dropAttributes;
-    this.revalidation = new Revalidation(fileSystem, kernel, () -> inodes);
-    this.unleased = new UnleasedFiles(fileSystem, kernel, revalidation);
+    this.growth = new SizeGrowth(kernel, threads);
+    ImposedAttributes imposed = new ImposedAttributes(kernel, growth, ownCalls, threads);
+    this.revalidation = new Revalidation(fileSystem, kernel, growth, imposed);
+    this.sizes = new AnsweredSizes(files, kernel, growth, imposed, revalidation);
+    this.unleased = new UnleasedFiles(fileSystem, kernel, revalidation, threads);
   }
 
   /**
@@ -92,6 +99,10 @@ public final class PageCache {
     inodes = ofTheMount;
   }
 
+  public AnsweredSizes sizes() {
+    return sizes;
+  }
+
   public Counts counts() {
     return new Counts(enabled, hits.sum(), misses.sum(), recalls.sum());
   }
@@ -101,16 +112,19 @@ public final class PageCache {
    *
    * @param flags of open(2)
    * @param created the attributes in the answer to CREATE; null for an OPEN
-   * @return null if no descriptor is cached; otherwise the caller closes it, before the file
+   * @return the caller closes it, before the file
    */
-  public @Nullable Descriptor open(
+  public Descriptor open(
       InodeId inode, OpenFile file, int flags, @Nullable Attributes created, int thread) {
-    if (!enabled && mapsDirectFiles) {
-      return null;
-    }
+
     boolean write = (flags & LibC.O_ACCMODE) != 0;
     Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, write);
-
+    if ((flags & LibC.O_WRONLY) == 0) {
+      descriptor.state.mappable = true;
+    }
+    if ((flags & LibC.O_TRUNC) != 0) {
+      descriptor.onChanged();
+    }
     try {
       if (!mapsDirectFiles && isMappable(flags)) {
         descriptor.beginMappable(created);
@@ -129,17 +143,17 @@ public final class PageCache {
    * As {@link #open}, for a file that the kernel has opened through an earlier process. Its pages
    * are not current.
    */
-  public @Nullable Descriptor resume(HandleRecords.File known, OpenFile file) {
-    if (!enabled) {
-      return null;
-    }
+  public Descriptor resume(HandleRecords.File known, OpenFile file) {
+
     Descriptor descriptor =
         new Descriptor(
             files.open(known.inode(), known.isWritten(), known.thread()), file, known.isWritten());
+    descriptor.state.onInherited();
     descriptor.cached = known.cached();
-    descriptor.reader = known.cached() || !(known.isWritten() || isDirect(known.flags()));
+    descriptor.reader =
+        known.cached() || (enabled && !known.isWritten() && !isDirect(known.flags()));
     if (descriptor.cached) {
-      descriptor.state.addCachedReader(file, known.isWritten(), CachedFile.ANY_SIZE, null);
+      descriptor.state.addCachedReader(file, known.isWritten(), KernelSize.ANY, null);
     } else if (descriptor.reader) {
       descriptor.state.addDirectReader(file);
     }
@@ -163,7 +177,7 @@ public final class PageCache {
     private final CachedFile state;
     private final OpenFile file;
     private final boolean write;
-    private boolean reader;
+    private volatile boolean reader;
     private boolean cached;
     private boolean keepsPages;
     private final LongAdder streamedBytes = new LongAdder();
@@ -225,7 +239,7 @@ public final class PageCache {
       // Without a lease, another host may have shortened the file since the kernel asked.
       boolean exact = created != null || (leased && generation == state.generation());
       state.addCachedReader(
-          file, write, known != null && exact ? known.size() : CachedFile.ANY_SIZE, known);
+          file, write, known != null && exact ? known.size() : KernelSize.ANY, known);
       cached = true;
       reader = true;
       begun(leased ? generation : NO_GENERATION);
@@ -307,24 +321,30 @@ public final class PageCache {
     }
 
     /**
-     * Answers a READ of pages that are not current. If it ends before the size that the kernel
-     * knows, the size is corrected first.
+     * Answers a READ of pages. From then on a direct descriptor depends on the kernel's size, too.
      */
-    public void readPages(long offset, int length, Reply out, int thread) {
-      for (int attempt = 1; !out.settled(); attempt++) {
-        long known = state.hasCachedReaders() && attempt < MOST_READS ? state.size() : 0;
-        file.readPages(
-            offset,
-            length,
-            out.staging(),
-            (address, count) -> {
-              if (count == length || offset + count >= known) {
-                out.accept(address, count);
-              }
-            });
-        if (!out.settled() && !revalidation.shorten(state, file, thread)) {
-          attempt = MOST_READS;
-        }
+    public void readPages(PageRead read, Reply out) {
+      state.hasPages = true;
+      if (!reader && enabled) {
+        becomeReader();
+      }
+      if (!state.hasCachedWriters()) {
+        revalidation.readPages(state, file, read, out);
+        return;
+      }
+      state.reads.onBegun(read);
+      try {
+        revalidation.readPages(state, file, read, out);
+      } finally {
+        state.reads.onEnded(read);
+      }
+    }
+
+    private synchronized void becomeReader() {
+      if (!reader) {
+        reader = true;
+        state.addDirectReader(file);
+        unleased.update(state);
       }
     }
 
@@ -347,9 +367,35 @@ public final class PageCache {
 
     /** Called before the answer to such a write, so that mappings show its bytes. Waits too. */
     public void afterDirectWrite(long offset, long length) {
-      if (!mapsDirectFiles && !cached && state.hasCachedReaders()) {
+      if (state.hasPages) {
         kernel.dropStale(state.inode.value(), offset, length);
       }
+    }
+
+    /** Called first for a request that changes bytes. */
+    public void beforeChange() {
+      state.size.onInodeLocked();
+    }
+
+    /** Called before the answer to a change that ends here and holds no page. Waits too. */
+    public void beforeChanged(long end, int thread) {
+      growth.beforeAnswer(state, end, thread);
+    }
+
+    /** The same for fallocate(2). */
+    public void beforeAllocated(long end, int thread) {
+      growth.beforeResized(state, end, thread);
+    }
+
+    /** The same for a write through the pages. */
+    public void beforeWritten(long offset, long end, int thread, long request) {
+      state.hasPages = true;
+      growth.beforeWritten(state, offset, end, thread, request);
+    }
+
+    /** Called before the twins get the bytes of a write through the pages. Waits too. */
+    public void onWrittenAtHome(long offset, long end, int thread, long request) {
+      growth.dropReadMeanwhile(state, offset, end, thread, request);
     }
 
     /** Counts a large cached write. After many, the file's next opens for writing are direct. */
@@ -360,9 +406,9 @@ public final class PageCache {
       }
     }
 
-    /** This host has changed bytes before this offset, or tried to. Does not wait. */
-    public void written(long end) {
-      if (state.written(end)) {
+    /** This host has changed bytes, or tried to. Does not wait. */
+    public void onChanged() {
+      if (state.revoke()) {
         dropAttributes.accept(state.inode);
       }
     }
@@ -372,6 +418,18 @@ public final class PageCache {
       state.usedBy(thread);
       if (!write) {
         boolean unused = isCurrent(); // the lock need not drop what the open has dropped
+      }
+    }
+
+    /** A lock is granted. A mapping would raise SIGBUS or lose stores beyond an outdated size. */
+    public void onLocked(int thread) {
+      if (state.hasPages) {
+        boolean leased = fileSystem.leasedNanos(state.inode) > 0;
+        if (!leased || !state.sizeFollowed) {
+          long generation = state.generation();
+          sizes.followSize(state.inode, file, thread);
+          state.onSizeFollowed(leased ? generation : NO_GENERATION);
+        }
       }
     }
 
@@ -389,50 +447,6 @@ public final class PageCache {
     }
   }
 
-  /** The answer to a GETATTR of this thread if the node has caused it; otherwise null. */
-  public @Nullable Attributes imposedBy(int thread) {
-    return revalidation.imposedBy(thread);
-  }
-
-  /**
-   * Called before the kernel gets these attributes. May drop pages, so the handler of SETATTR must
-   * not call it.
-   */
-  public void beforeAttributes(Attributes attributes, int thread) {
-    CachedFile file = files.find(attributes.inode());
-    if (file == null || file.readers() == 0) {
-      return;
-    }
-    if (revalidation.isTrusted(file)) {
-      file.told(attributes);
-      file.mayKnowSize(attributes.size());
-      return;
-    }
-    try {
-      revalidation.beforeAttributes(file, attributes, thread);
-    } catch (FsException e) {
-      if (e.errno() == Errno.EINTR) {
-        throw e;
-      }
-      LOG.debug("Inode {} has attributes, but no bytes: {}", file.inode, e.getMessage());
-    }
-    file.mayKnowSize(attributes.size());
-  }
-
-  /** Makes the kernel's size of an open file at least the home's. May drop the last page. */
-  public void followSize(InodeId inode, OpenFile open, int thread) {
-    CachedFile file = files.find(inode);
-    try {
-      if (file == null || file.readers() == 0) {
-        kernel.raiseSize(inode.value(), open.stat().size());
-      } else if (!revalidation.isTrusted(file)) {
-        revalidation.beforeAttributes(file, null, thread);
-      }
-    } catch (FsException e) {
-      LOG.debug("The size of inode {} is not known: {}", inode, e.getMessage());
-    }
-  }
-
   /**
    * Drops pages in another thread, and waits only for a moment. This is for a handler for whose
    * answer the kernel may be waiting before it can drop the last of them.
@@ -441,12 +455,9 @@ public final class PageCache {
     unleased.dropSoon(drop);
   }
 
-  /** A request of the kernel has set the size of a file. Does not wait. */
-  public void resized(InodeId inode, long size) {
-    CachedFile file = files.find(inode);
-    if (file != null) {
-      boolean unused = file.written(size); // the answer leaves no valid attributes
-    }
+  /** The kernel uses the file itself from now on, and changes it without a request. */
+  public void onPassed(InodeId inode) {
+    revoke(inode);
   }
 
   /**
@@ -488,6 +499,7 @@ public final class PageCache {
       return null;
     }
     boolean wasCurrent = file.revoke();
+    file.sizeFollowed = false;
     recalls.add(wasCurrent ? 1 : 0);
     unleased.revoked(file);
     files.removeIfClosed(file.inode);
@@ -530,6 +542,7 @@ public final class PageCache {
 
   void close() {
     unleased.close();
+    threads.shutdownNow();
     inodes = null;
   }
 }

@@ -5,6 +5,7 @@ import io.regionfs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
 import io.regionfs.fuse.transport.SelfRequest;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Processes;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
@@ -143,6 +144,24 @@ public final class PageInvalidator implements AutoCloseable {
       if (saved) {
         settle(inode);
       }
+    } finally {
+      end();
+    }
+  }
+
+  /** Whether a drop by this thread has met a page that is locked or being written back. */
+  boolean waitsForPage(int thread) {
+    return Processes.isOwnThreadBlocked(channel.tellerFor(thread));
+  }
+
+  /** Runs work that waits for other requests, as {@link #drop} does. */
+  <T> T whileWaiting(T whenClosed, Supplier<T> work) {
+    if (!begin()) {
+      return whenClosed;
+    }
+    try {
+      waiting.run();
+      return work.get();
     } finally {
       end();
     }

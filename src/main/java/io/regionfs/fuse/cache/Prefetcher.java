@@ -36,7 +36,7 @@ final class Prefetcher {
     if (known != null && known.isSealed()) {
       return false; // its cached replica decides what is worth fetching
     }
-    long size = file.size();
+    long size = file.size.most();
     return file.missed() == Math.max(LEAST_MISSES, size / BYTES_PER_MISS)
         && size <= (file.isWritable() ? MOST_WRITABLE_BYTES : MOST_BYTES);
   }
@@ -60,7 +60,7 @@ final class Prefetcher {
   }
 
   private static void read(KernelInodes inodes, CachedFile file, BooleanSupplier wanted) {
-    int path = inodes.open(file.inode, file.users());
+    int path = inodes.openFile(file.inode);
     if (path < 0) {
       return;
     }
@@ -71,7 +71,7 @@ final class Prefetcher {
     }
     long oneByte = Memory.allocate(1);
     try {
-      for (long at = 0; at < file.size() && wanted.getAsBoolean(); at += PIECE_BYTES) {
+      for (long at = 0; at < file.size.most() && wanted.getAsBoolean(); at += PIECE_BYTES) {
         long unused = LibC.INSTANCE.syscall(READAHEAD, descriptor, at, PIECE_BYTES, 0, 0, 0);
         long earlier = at - (PIECES_IN_FLIGHT - 1) * PIECE_BYTES;
         if (earlier >= 0 && LibC.INSTANCE.pread(descriptor, oneByte, 1, earlier) < 0) {

@@ -2,23 +2,13 @@ package io.regionfs.fuse.cache;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.fuse.cache.ImposedAttributes.Outcome;
+import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.posix.LibC;
-import io.regionfs.threads.DaemonThreads;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.IntConsumer;
-import java.util.function.Supplier;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Corrects the kernel's pages and size of an open file whose pages are not current.
@@ -27,39 +17,26 @@ import org.slf4j.LoggerFactory;
  * one that this is done for. So what these answers would change has to reach the kernel otherwise:
  *
  * <ul>
- *   <li>A larger size, by a message. The last page goes first, because it ends in zeros.
- *   <li>A smaller size, another mode or another owner, by a GETATTR that the node causes itself.
- *       Meanwhile it sends no other message about the file.
+ *   <li>A larger size, by a message ({@link SizeGrowth}).
+ *   <li>A smaller size, another mode or another owner, by {@link ImposedAttributes}. Meanwhile it
+ *       sends no other message about the file.
  * </ul>
  *
  * <p>All this is done under the file's lock, and the size is read from the home under it, too. So
  * an older size never replaces a newer one.
  */
 final class Revalidation {
-  private static final Logger LOG = LoggerFactory.getLogger(Revalidation.class);
-
-  /** The kernel also discards an answer while a write of this host extends the file. */
-  private static final int ATTEMPTS = 20;
-
-  private static final long SHORTEN_NANOS = Duration.ofSeconds(1).toNanos();
-  private static final long PAUSE_NANOS = 50_000;
-  private static final int F_DUPFD_CLOEXEC = 1030;
-
   private final FileSystem fileSystem;
   private final PageInvalidator kernel;
-  private final Supplier<@Nullable KernelInodes> inodes;
+  private final SizeGrowth growth;
+  private final ImposedAttributes imposed;
 
-  /** The answers for the node's own GETATTR requests, by the thread that causes them. */
-  private final Map<Integer, Supplier<Attributes>> imposed = new ConcurrentHashMap<>();
-
-  /**
-   * @param inodes returns null until programs can use the mount
-   */
   Revalidation(
-      FileSystem fileSystem, PageInvalidator kernel, Supplier<@Nullable KernelInodes> inodes) {
+      FileSystem fileSystem, PageInvalidator kernel, SizeGrowth growth, ImposedAttributes imposed) {
     this.fileSystem = fileSystem;
     this.kernel = kernel;
-    this.inodes = inodes;
+    this.growth = growth;
+    this.imposed = imposed;
   }
 
   /** Whether the kernel may use its pages without asking. */
@@ -123,136 +100,99 @@ final class Revalidation {
     }
     Attributes told = file.told();
     boolean otherRights = before != null && told != null && !hasSameRights(before, told);
-    long known;
+    file.size.onRequestOf(thread);
+    long answered = latest == null ? KernelSize.UNKNOWN : latest.size();
     long size;
-    long shortenings;
-    int attempt = 0;
+    long since;
     do {
-      shortenings = file.shortenings.get();
-      known = file.size();
-      size = !read && latest != null && latest.size() == known ? known : reader.stat().size();
-      if (read) {
-        kernel.dropStale(file.inode.value(), 0, Long.MAX_VALUE);
-      } else if (size > known && known != CachedFile.UNKNOWN_SIZE) {
-        kernel.dropStale(file.inode.value(), known, Long.MAX_VALUE);
+      since = file.size.truncations();
+      long known = file.size.most();
+      // After a truncation, both may be from before it.
+      size = latest != null && answered == known && since == 0 ? known : reader.stat().size();
+      if (told != null && (size < known || otherRights)) {
+        imposed.impose(file, () -> told.with(reader.stat()), otherRights);
       }
-    } while (file.shortenings.get() != shortenings && ++attempt < ATTEMPTS);
-    boolean reached =
-        told != null
-            && (size < known || otherRights)
-            && withInode(
-                file, thread, inode -> impose(file, inode, reader, told, new AtomicLong()));
-    if (!reached) {
-      file.mayKnowSize(size);
-      kernel.raiseSize(file.inode.value(), size);
+    } while (!growth.raise(file, size, since));
+    if (read) {
+      file.size.dropAll(() -> kernel.dropStale(file.inode.value(), 0, Long.MAX_VALUE));
+    } else if (latest != null && answered != size) {
+      kernel.dropStale(file.inode.value(), size, Long.MAX_VALUE); // discards the outdated answer
     }
     if (read && leased) {
       file.confirm(generation);
     }
   }
 
-  /**
-   * Gives the kernel the size of a file that was truncated after a read had asked for it. The
-   * kernel would fill the missing bytes with zeros, and return them.
-   *
-   * <p>This is for the handler of the READ. It must not wait for the file's lock, nor for the end
-   * of the GETATTR: the kernel sets the size first, and then waits for the pages that are being
-   * read.
-   *
-   * @return false if the size could not be corrected
-   */
-  boolean shorten(CachedFile file, OpenFile reader, int thread) {
-    Attributes told = toldOrAsked(file);
-    boolean[] done = {false};
-    file.shortenings.incrementAndGet();
-    boolean unused =
-        withInode(file, thread, inode -> done[0] = awaitImposed(file, inode, reader, told));
-    file.shortenings.incrementAndGet();
-    return done[0];
+  /** Answers a READ of pages. If the file ends below the kernel's size, that is lowered first. */
+  void readPages(CachedFile file, OpenFile reader, PageRead read, Reply out) {
+    int[] found = new int[1];
+    Outcome lowered = Outcome.DONE;
+    while (true) {
+      boolean force = lowered == Outcome.UNREACHED;
+      long known = file.size.most();
+      reader.readPages(
+          read.offset(),
+          read.length(),
+          out.staging(),
+          (address, count) -> {
+            found[0] = count;
+            file.size.beforeAnyAnswer(read);
+            if (!isRefused(read, count, force) && file.size.admit(read, count, force)) {
+              out.accept(address, count);
+            }
+          });
+      if (out.settled()) {
+        return;
+      }
+      if (isRefused(read, found[0], force)) {
+        out.error(Errno.EAGAIN);
+        return;
+      }
+      long end = read.offset() + found[0];
+      if (end < known) { // otherwise the file has grown meanwhile
+        file.size.onRequestOf(read.thread());
+        lowered = shorten(file, reader, end);
+      }
+      if (lowered == Outcome.BLOCKED) {
+        out.error(Errno.EINTR); // releases the pages; the kernel or the program reads again
+        return;
+      }
+      if (file.size.hasLeftOversAfter(read)) {
+        growth.dropAfter(file, read);
+      }
+    }
   }
 
-  private boolean awaitImposed(CachedFile file, int inode, OpenFile reader, Attributes told) {
-    int own = LibC.INSTANCE.fcntl(inode, F_DUPFD_CLOEXEC, 0);
-    if (own < 0) {
-      return false;
+  /** A GETATTR that this causes may come after the READ, when the reader is closed. */
+  private Outcome shorten(CachedFile file, OpenFile reader, long end) {
+    Attributes told = toldOrAsked(file);
+    AtomicBoolean reading = new AtomicBoolean(true);
+    try {
+      return imposed.shorten(
+          file,
+          () -> {
+            if (!reading.get()) {
+              throw new FsException(Errno.EAGAIN, "the size is no longer needed");
+            }
+            return told.with(reader.stat());
+          },
+          end);
+    } finally {
+      reading.set(false);
     }
-    long known = file.size();
-    AtomicLong answered = new AtomicLong(-1);
-    Thread asking =
-        DaemonThreads.create(
-            () -> {
-              impose(file, own, reader, told, answered);
-              LibC.INSTANCE.close(own);
-            },
-            "fuse-shorten");
-    asking.start();
-    long deadline = System.nanoTime() + SHORTEN_NANOS;
-    while (asking.isAlive() && System.nanoTime() - deadline < 0) {
-      long size = answered.get();
-      if (size >= 0 && KernelInodes.known(inode).size() <= size) {
-        file.resized(known, size);
-        return true;
-      }
-      LockSupport.parkNanos(this, PAUSE_NANOS);
-    }
-    return !asking.isAlive();
+  }
+
+  /**
+   * Whether the kernel has to ask again, page by page. A program would hold an empty page while it
+   * waits for the next, and copy it when the file has grown again. And of several short answers,
+   * the kernel takes a size only from the first.
+   */
+  private static boolean isRefused(PageRead read, int count, boolean leftToKernel) {
+    return read.isReadAhead()
+        && (leftToKernel ? count < read.length() : read.leavesEmptyPage(count));
   }
 
   private static boolean hasSameRights(Attributes a, Attributes b) {
     return a.mode() == b.mode() && a.uid() == b.uid() && a.gid() == b.gid();
-  }
-
-  /**
-   * Runs the work with a descriptor of the kernel's inode. If the inode cannot be reached, the
-   * kernel learns of a smaller size from the first READ that ends early.
-   *
-   * @return whether the work has run
-   */
-  private boolean withInode(CachedFile file, int thread, IntConsumer work) {
-    KernelInodes mounted = inodes.get();
-    List<Integer> threads = new ArrayList<>(List.of(thread));
-    threads.addAll(file.users());
-    int descriptor = mounted == null ? -1 : mounted.open(file.inode, threads);
-    if (descriptor < 0) {
-      LOG.debug("The kernel's inode {} cannot be reached", file.inode);
-      return false;
-    }
-    try {
-      work.accept(descriptor);
-      return true;
-    } finally {
-      LibC.INSTANCE.close(descriptor);
-    }
-  }
-
-  /**
-   * Asks for the attributes until the kernel has accepted an answer.
-   *
-   * @param size gets the size in each answer
-   */
-  private void impose(
-      CachedFile file, int inode, OpenFile reader, Attributes told, AtomicLong size) {
-    long known = file.size();
-    int self = LibC.INSTANCE.gettid();
-    imposed.put(
-        self,
-        () -> {
-          Attributes now = told.with(reader.stat());
-          file.mayKnowSize(now.size());
-          size.set(now.size());
-          return now;
-        });
-    try {
-      KernelInodes.refresh(inode, ATTEMPTS, KernelInodes.Stat::equals)
-          .ifPresent(answer -> file.resized(known, answer.size()));
-    } finally {
-      imposed.remove(self);
-    }
-  }
-
-  /** The answer to a GETATTR of this thread if the node has caused it; otherwise null. */
-  @Nullable Attributes imposedBy(int thread) {
-    Supplier<Attributes> answer = imposed.isEmpty() ? null : imposed.get(thread);
-    return answer == null ? null : answer.get();
   }
 }

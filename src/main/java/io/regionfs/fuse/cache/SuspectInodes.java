@@ -15,6 +15,9 @@ final class SuspectInodes {
   /** A call that has used a name sends its next request within this time. */
   private static final long LINGER = Duration.ofSeconds(1).toNanos();
 
+  /** No name expires further in the future; {@link KernelNames#renamed} may add a second lease. */
+  private static final long FURTHEST_EXPIRY = 2 * KernelCaches.LONGEST;
+
   /** Of a file with more hard links, the latest ones are kept. */
   private static final int MOST_NAMES = 16;
 
@@ -38,7 +41,7 @@ final class SuspectInodes {
     for (var oldest = links.values().iterator(); oldest.hasNext(); oldest.remove()) {
       List<Link> next = oldest.next();
       if (links.size() <= KernelNames.MOST
-          && link.until - next.get(next.size() - 1).until < KernelCaches.LONGEST) {
+          && link.until - next.get(next.size() - 1).until < FURTHEST_EXPIRY + LINGER) {
         break;
       }
     }

@@ -10,7 +10,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -52,8 +51,7 @@ final class UnleasedFiles implements AutoCloseable {
   private final AtomicInteger looks = new AtomicInteger();
   private final ScheduledThreadPoolExecutor clock =
       new ScheduledThreadPoolExecutor(1, DaemonThreads.named("fuse-unleased"));
-  private final ExecutorService threads =
-      Executors.newCachedThreadPool(DaemonThreads.numbered("fuse-unleased"));
+  private final ExecutorService threads;
 
   /** The last drop that took too long. While it lasts, no other one is awaited. */
   private volatile Future<?> late = CompletableFuture.completedFuture(null);
@@ -75,7 +73,12 @@ final class UnleasedFiles implements AutoCloseable {
     }
   }
 
-  UnleasedFiles(FileSystem fileSystem, PageInvalidator kernel, Revalidation revalidation) {
+  UnleasedFiles(
+      FileSystem fileSystem,
+      PageInvalidator kernel,
+      Revalidation revalidation,
+      ExecutorService threads) {
+    this.threads = threads;
     this.fileSystem = fileSystem;
     this.kernel = kernel;
     this.revalidation = revalidation;
@@ -211,20 +214,19 @@ final class UnleasedFiles implements AutoCloseable {
 
   /** Pages stay if the home does not answer, because they could not be read again. */
   private void follow(CachedFile file, Watch watch) {
-    long known = file.size();
+    long known = file.size.most();
     revalidation.beforeAttributes(file, null, 0);
-    if (file.size() != known) {
+    if (file.size.most() != known) {
       watch.stir();
     }
     if (watch.hasPages) {
       watch.hasPages = false;
-      kernel.drop(file.inode.value(), 0, Long.MAX_VALUE);
+      file.size.dropAll(() -> kernel.drop(file.inode.value(), 0, Long.MAX_VALUE));
     }
   }
 
   @Override
   public void close() {
     clock.shutdownNow();
-    threads.shutdownNow();
   }
 }

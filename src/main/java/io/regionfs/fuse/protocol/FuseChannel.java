@@ -30,6 +30,11 @@ public interface FuseChannel extends ReplyChannel, AutoCloseable {
    */
   int tell(long address, int bytes);
 
+  /** The thread that is in the kernel while this one calls {@link #tell}. */
+  default int tellerFor(int thread) {
+    return thread;
+  }
+
   /**
    * Gives the kernel a file to read, write and map itself.
    *

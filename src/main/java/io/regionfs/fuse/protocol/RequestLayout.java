@@ -18,12 +18,12 @@ public final class RequestLayout {
   /** struct fuse_in_header. */
   public static final class Header {
     public static final int LENGTH = 0;
-    static final int OPCODE = LENGTH + 4;
+    public static final int OPCODE = LENGTH + 4;
     public static final int UNIQUE = OPCODE + 4;
     static final int NODE = UNIQUE + 8;
     static final int UID = NODE + 8;
     static final int GID = UID + 4;
-    static final int PID = GID + 4;
+    public static final int PID = GID + 4;
     public static final int BYTES = PID + 4 + 4;
 
     private Header() {}

@@ -1,8 +1,11 @@
 package io.regionfs.fuse.transport;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,9 +62,15 @@ public final class PollingTurn implements AutoCloseable {
   @GuardedBy("this")
   private int meetings;
 
-  /** The threads that wait on the monitor. */
   @GuardedBy("this")
-  private int waiting;
+  private int lastCaller;
+
+  /**
+   * Wakes the threads that neither have the turn nor watch it. The latest is the first, because its
+   * memory is still in the caches.
+   */
+  @GuardedBy("this")
+  private final Deque<Semaphore> waiting = new ArrayDeque<>();
 
   /** Whether a thread waits for the timer. */
   @GuardedBy("this")
@@ -87,43 +96,38 @@ public final class PollingTurn implements AutoCloseable {
 
   /** Waits until it is the calling thread's turn. */
   void take() {
-    while (!takeOrWatch()) {
-      timer.await();
-      onTimer();
+    for (Runnable wait = tryTake(); wait != null; wait = tryTake()) {
+      wait.run();
     }
   }
 
-  /** Waits until the calling thread has the turn (true) or has to watch the holder (false). */
-  private synchronized boolean takeOrWatch() {
+  /**
+   * Returns null if the calling thread has the turn; otherwise how it waits, without the monitor.
+   */
+  private synchronized @Nullable Runnable tryTake() {
     Thread me = Thread.currentThread();
     if (holder == me) {
       averageNanos += (System.nanoTime() - takenAt - averageNanos) / 8;
     } else {
       serving.remove(me);
-      while (holder != null && watched) {
-        await();
+      if (holder != null && watched) {
+        Semaphore woken = new Semaphore(0);
+        waiting.push(woken);
+        return woken::acquireUninterruptibly;
       }
       if (holder != null) {
         watched = true;
-        return false;
+        return this::watch;
       }
       holder = me;
     }
     current = false;
-    return true;
+    return null;
   }
 
-  @GuardedBy("this")
-  @SuppressWarnings("WaitNotInLoop") // the caller loops
-  private void await() {
-    waiting++;
-    try {
-      wait();
-    } catch (InterruptedException e) {
-      throw new IllegalStateException("an interrupt was left behind", e);
-    } finally {
-      waiting--;
-    }
+  private void watch() {
+    timer.await();
+    onTimer();
   }
 
   /** If the request is younger, {@link #taken} has set the timer again. */
@@ -157,8 +161,8 @@ public final class PollingTurn implements AutoCloseable {
 
   @GuardedBy("this")
   private void wakeSuccessor() {
-    if (waiting > 0) {
-      notify();
+    if (!waiting.isEmpty()) {
+      waiting.pop().release();
     } else if (watched) {
       setTimer(1);
     }
@@ -168,11 +172,15 @@ public final class PollingTurn implements AutoCloseable {
    * The holder has received a request and is about to serve it.
    *
    * @param waited whether the request was there already when the holder looked for one
+   * @param caller the thread that waits for the reply; 0: none, or not known
    * @return whether it keeps the turn
    */
-  synchronized boolean taken(boolean waited) {
+  synchronized boolean taken(boolean waited, int caller) {
     taken++;
-    meetings += ((waited || !serving.isEmpty() ? ALWAYS : 0) - meetings) / 16;
+    // A thread's request cannot meet its last one, even if it comes before the holder is back.
+    boolean meets = (caller == 0 || caller != lastCaller) && (waited || !serving.isEmpty());
+    lastCaller = caller == 0 ? lastCaller : caller;
+    meetings += ((meets ? ALWAYS : 0) - meetings) / 16;
     if (averageNanos > QUICK_NANOS && meetings > OFTEN && taken % PROBE_EVERY != 0) {
       giveUp();
       wakeSuccessor();
@@ -183,8 +191,8 @@ public final class PollingTurn implements AutoCloseable {
     if (timerEnd - takenAt < PATIENCE_NANOS) {
       setTimer(2 * PATIENCE_NANOS);
     }
-    if (waiting > 0 && !watched) {
-      notify();
+    if (!waiting.isEmpty() && !watched) {
+      waiting.pop().release();
     }
     return true;
   }

@@ -1,5 +1,7 @@
 package io.regionfs.fuse.transport;
 
+import io.regionfs.fuse.protocol.Opcode;
+import io.regionfs.fuse.protocol.RequestLayout.Header;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 
@@ -23,6 +25,9 @@ public final class SpinningChannel extends NonBlockingChannel {
 
   /** Whether the last request was there already. Only the thread that has the turn uses this. */
   private boolean waited;
+
+  /** As {@link PollingTurn#taken} needs it, of the last request. */
+  private int caller;
 
   /** A struct pollfd, for the thread that has the turn. */
   private final long pollfd = Memory.allocate(POLLFD_BYTES);
@@ -48,6 +53,7 @@ public final class SpinningChannel extends NonBlockingChannel {
         return END;
       }
       if (length != DeviceChannel.NONE) {
+        caller = callerOf(address);
         return length;
       }
       waited = false;
@@ -63,9 +69,17 @@ public final class SpinningChannel extends NonBlockingChannel {
     }
   }
 
+  /** Read-ahead and asynchronous I/O name a thread that does not wait for them. */
+  private static int callerOf(long request) {
+    int opcode = Memory.getInt(request + Header.OPCODE);
+    return opcode == Opcode.READ || opcode == Opcode.WRITE
+        ? 0
+        : Memory.getInt(request + Header.PID);
+  }
+
   @Override
   public void noted() {
-    boolean unused = turn.taken(waited);
+    boolean unused = turn.taken(waited, caller);
   }
 
   @Override

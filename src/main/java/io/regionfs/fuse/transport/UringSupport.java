@@ -1,5 +1,7 @@
 package io.regionfs.fuse.transport;
 
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,7 +15,8 @@ public final class UringSupport {
   /** The reason why it cannot, as a text for users. Empty if no obstacle is known. */
   public static String obstacle() {
     try {
-      if (!Files.exists(ENABLED)) {
+      if (!Files.exists(ENABLED)
+          || !HostFeatures.ofThisProcess().has(HostFeature.AWAITS_WRITEBACK)) {
         return "this kernel has no FUSE over io_uring as it is needed: Linux 6.16 and later have";
       }
       if (!Files.readString(ENABLED).strip().equals("Y")) {

@@ -5,7 +5,7 @@ import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.proto.Batch;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;

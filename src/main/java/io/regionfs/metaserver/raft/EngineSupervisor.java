@@ -2,7 +2,7 @@ package io.regionfs.metaserver.raft;
 
 import com.alipay.sofa.jraft.core.State;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.metaserver.ReplicaGroup.Verified;
+import io.regionfs.metaserver.log.ReplicaGroup.Verified;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
@@ -177,6 +177,11 @@ final class EngineSupervisor implements LogStateMachine.Events {
   /** Where the log is, or was last seen before its engine failed. */
   LogPosition position() {
     return Optional.ofNullable(engine).flatMap(Engine::position).orElse(position);
+  }
+
+  /** As the watch has last seen it. Takes no lock of the engine. */
+  LogPosition recentPosition() {
+    return position;
   }
 
   LatestSnapshot lastSnapshot() {

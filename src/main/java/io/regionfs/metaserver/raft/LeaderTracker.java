@@ -1,7 +1,7 @@
 package io.regionfs.metaserver.raft;
 
 import com.alipay.sofa.jraft.entity.PeerId;
-import io.regionfs.metaserver.ReplicatedLog.Leadership;
+import io.regionfs.metaserver.log.ReplicatedLog.Leadership;
 import java.util.function.Consumer;
 
 /** Keeps who leads, as far as this replica knows. Changed by one thread at a time, read by many. */

@@ -11,7 +11,7 @@ import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.regionfs.metaserver.ReplicaGroup.Verified;
+import io.regionfs.metaserver.log.ReplicaGroup.Verified;
 import io.regionfs.metaserver.raft.Appender.Applied;
 import io.regionfs.metaserver.raft.Appender.Entry;
 import io.regionfs.metaserver.state.Namespace;

@@ -1,18 +1,19 @@
 package io.regionfs.metaserver.raft;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.metaserver.LogFullException;
-import io.regionfs.metaserver.ReplicaGroup;
-import io.regionfs.metaserver.ReplicaGroup.Verified;
-import io.regionfs.metaserver.ReplicatedLog;
-import io.regionfs.metaserver.ReplicatedLog.Leadership;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.log.LogFullException;
+import io.regionfs.metaserver.log.ReplicaGroup;
+import io.regionfs.metaserver.log.ReplicaGroup.Verified;
+import io.regionfs.metaserver.log.ReplicatedLog;
+import io.regionfs.metaserver.log.ReplicatedLog.Leadership;
+import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.AdministrationReply;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -142,6 +143,13 @@ public final class RaftLog implements ReplicatedLog, ReplicaGroup {
   @Override
   public AdministrationReply status() {
     return membership.status();
+  }
+
+  /**
+   * Where the voters of a moment ago answer calls; none if the group cannot change. Never waits.
+   */
+  public List<String> voterAddresses() {
+    return membership.voterAddresses();
   }
 
   @Override

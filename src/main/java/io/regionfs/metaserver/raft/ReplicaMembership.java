@@ -6,7 +6,8 @@ import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.error.RaftError;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.log.ReplicaGroup;
+import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.raft.RaftOptions.Role;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.Release;
@@ -73,6 +74,15 @@ final class ReplicaMembership {
         .setLastLogIndex(at.lastIndex())
         .setSnapshotIndex(at.snapshotIndex())
         .build();
+  }
+
+  List<String> voterAddresses() {
+    return options.role() == Role.HERMIT
+        ? List.of()
+        : supervisor.recentPosition().voters().stream()
+            .sorted(Comparator.comparingInt(PeerNames::id))
+            .map(voter -> PeerNames.address(voter, options))
+            .toList();
   }
 
   private long bytesOnDisk() {
@@ -183,10 +193,11 @@ final class ReplicaMembership {
     }
     return new Status(
         RaftError.ECATCHUP,
-        "replica %d at %s could not catch up: it has to run there with this number, --join and the"
+        "replica %d at %s %s: it has to run there with this number, --join and the"
             + " --peers of this cluster; its own log says what it waits for",
         id,
-        address);
+        address,
+        ReplicaGroup.NOT_CAUGHT_UP);
   }
 
   /** The replica to be added does not answer, or not fast enough. */

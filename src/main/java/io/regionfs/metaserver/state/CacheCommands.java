@@ -3,6 +3,8 @@ package io.regionfs.metaserver.state;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.Trait;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
@@ -50,26 +52,17 @@ final class CacheCommands {
 
   /** EROFS if the command would change a cache. Its top directory can be renamed. */
   void checkWritable(Operation operation) {
-    boolean changes =
-        !inodes.caches().isEmpty()
-            && switch (operation.getOperationCase()) {
-              case CREATE, LINK, REMOVE, RENAME, SET_ATTRIBUTES, SET_XATTR, REMOVE_XATTR -> true;
-              case EXPORT_FILE, CHANGE_LAYOUT, MOVE_FILE, SET_COPIES, TAKE_HOME -> true;
-              case OPEN -> operation.getOpen().getWrite();
-              default -> false;
-            };
-    if (changes
-        && NamedInodes.of(operation).stream().anyMatch(id -> isCached(inodes.find(id)))
-        && !createsExisting(operation)) {
+    if (!inodes.caches().isEmpty() && changesCache(Description.of(operation))) {
       throw new RefusedException(
           Errno.EROFS, "this is a cache: change its origin, then run 'regionfs cache refresh'");
     }
   }
 
-  /** That is EEXIST, as on a read-only mount. */
-  private boolean createsExisting(Operation operation) {
-    return inodes.find(operation.getCreate().getParent()) instanceof Directory parent
-        && parent.find(operation.getCreate().getName()) != null;
+  /** To create an existing name is EEXIST, as on a read-only mount. */
+  private boolean changesCache(Description command) {
+    return command.is(Trait.WRITES)
+        && command.inodes().stream().anyMatch(id -> isCached(inodes.find(id)))
+        && !(command.makesInode() && inodes.entry(command.names().get(0)) != null);
   }
 
   Reply change(ChangeCache change, LongSupplier newInode, Stamp now) {

@@ -1,19 +1,17 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.PermissionRules;
 import io.regionfs.model.ProtectedInode;
 import io.regionfs.proto.Caller;
-import io.regionfs.proto.Create;
-import io.regionfs.proto.Operation;
-import io.regionfs.proto.Rename;
 import io.regionfs.proto.Reply;
 import org.jspecify.annotations.Nullable;
 
@@ -22,7 +20,6 @@ import org.jspecify.annotations.Nullable;
  * command; it is no part of the state machine.
  */
 final class CallerCheck implements PermissionRules.Inodes {
-  private static final String USER_XATTR = "user.";
 
   private final Inodes inodes;
 
@@ -31,13 +28,14 @@ final class CallerCheck implements PermissionRules.Inodes {
   }
 
   /** Null if the caller may do it, or if it is impossible for another reason. */
-  static @Nullable Reply refusal(Inodes inodes, Caller caller, Operation operation) {
-    Credentials who = Messages.credentials(caller);
-    if (who.uid() == 0) {
+  static @Nullable Reply refusal(Inodes inodes, Caller caller, Description command) {
+    Description.Permission permission = command.permission();
+    if (permission == null || caller.getUid() == 0) {
       return null; // the kernel knows which capabilities root has
     }
+    Credentials who = Messages.credentials(caller);
     try {
-      check(new PermissionRules(new CallerCheck(inodes), who), who, operation);
+      permission.check(new PermissionRules(new CallerCheck(inodes), who), command.operation());
       return null;
     } catch (FsException e) {
       return e.errno() == Errno.EACCES || e.errno() == Errno.EPERM
@@ -46,61 +44,6 @@ final class CallerCheck implements PermissionRules.Inodes {
               .build()
           : null;
     }
-  }
-
-  private static void check(PermissionRules rules, Credentials who, Operation operation) {
-    switch (operation.getOperationCase()) {
-      case CREATE -> {
-        Create create = operation.getCreate();
-        if (create.getUid() != who.uid() || create.getGid() != who.gid()) {
-          throw new FsException(Errno.EPERM, "a new inode belongs to whoever makes it");
-        }
-        rules.add(
-            new InodeId(create.getParent()), Messages.type(create.getType()), create.getDevice());
-      }
-      case LINK -> rules.add(new InodeId(operation.getLink().getParent()), FileType.FILE, 0);
-      case REMOVE ->
-          rules.remove(
-              new InodeId(operation.getRemove().getParent()),
-              name(operation.getRemove().getName()));
-      case RENAME -> {
-        Rename rename = operation.getRename();
-        rules.rename(
-            new InodeId(rename.getOldParent()),
-            name(rename.getOldName()),
-            new InodeId(rename.getNewParent()),
-            name(rename.getNewName()),
-            rename.getFlags());
-      }
-      case SET_ATTRIBUTES ->
-          rules.change(
-              new InodeId(operation.getSetAttributes().getInode()),
-              Messages.change(operation.getSetAttributes()));
-      case SET_XATTR -> {
-        String name = operation.getSetXattr().getName().toStringUtf8();
-        if (!isOfSecurityModule(name)) {
-          rules.setXattr(new InodeId(operation.getSetXattr().getInode()), name);
-        }
-      }
-      case REMOVE_XATTR -> {
-        String name = operation.getRemoveXattr().getName().toStringUtf8();
-        if (!isOfSecurityModule(name)) {
-          rules.removeXattr(new InodeId(operation.getRemoveXattr().getInode()), name);
-        }
-      }
-      case EXPORT_FILE -> // by the attribute user.regionfs.lifetime
-          rules.setXattr(new InodeId(operation.getExportFile().getInode()), USER_XATTR);
-      default -> {} // needs no right, or is for the homes to check
-    }
-  }
-
-  /** The kernel sets such attributes itself, while any program closes or makes a file. */
-  private static boolean isOfSecurityModule(String name) {
-    return name.startsWith("security.") && !name.equals("security.capability");
-  }
-
-  private static Name name(ByteString name) {
-    return Name.of(name.toByteArray());
   }
 
   @Override
@@ -129,10 +72,7 @@ final class CallerCheck implements PermissionRules.Inodes {
 
   @Override
   public @Nullable ProtectedInode named(InodeId directory, Name name) {
-    Entry entry =
-        inodes.find(directory.value()) instanceof Directory parent
-            ? parent.find(Messages.bytes(name))
-            : null;
+    Entry entry = inodes.entry(new ChangedName(directory.value(), Messages.bytes(name)));
     return entry == null ? null : get(new InodeId(entry.inode));
   }
 }

@@ -1,18 +1,21 @@
 package io.regionfs.metaserver.state;
 
-import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
+import io.regionfs.meta.Description.Trait;
 import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
-import io.regionfs.proto.Acquire;
 import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Acquired;
+import io.regionfs.proto.Close;
+import io.regionfs.proto.CloseFiles;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.FileType;
-import io.regionfs.proto.JournalEpoch;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.Salvage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongPredicate;
@@ -34,6 +37,7 @@ final class DelegatedCommands {
 
   private final Inodes inodes;
   private final Delegations delegations;
+  private final LegacyTrees trees;
   private final Runner runner;
 
   /** Applies one command of a node by the rules of a revision. */
@@ -45,6 +49,7 @@ final class DelegatedCommands {
   DelegatedCommands(Inodes inodes, Runner runner) {
     this.inodes = inodes;
     this.delegations = inodes.delegations();
+    this.trees = new LegacyTrees(inodes);
     this.runner = runner;
   }
 
@@ -80,7 +85,7 @@ final class DelegatedCommands {
     if (batch.getSentBy() != 0) {
       return FixedReplies.DONE; // a backup knows only the commands
     }
-    batch.getReturnedList().forEach(this::returned);
+    batch.getReturnedList().forEach(trees::returned);
     returnInodes(batch);
     holder.setIdle(batch.getIdle());
     if (batch.hasReserved()) {
@@ -110,18 +115,28 @@ final class DelegatedCommands {
     if (!holder.isPartlyFreed()) {
       return command;
     }
+    Description late = Description.of(operation);
     LongPredicate freed = id -> delegations.holder(id) != node && inodes.find(id) != null;
-    if (Stream.concat(
-                Footprint.of(inodes, operation).stream(),
-                Footprint.between(inodes, operation).stream())
+    if (Stream.concat(Footprint.of(inodes, late).stream(), Footprint.between(inodes, late).stream())
             .noneMatch(freed::test)
-        && Footprint.directories(operation).stream().allMatch(id -> inodes.find(id) != null)) {
+        && late.directories().stream().allMatch(id -> inodes.find(id) != null)) {
       return command;
     }
-    if (LeaseBound.is(operation)) {
-      return command.toBuilder().setOperation(LeaseBound.without(operation, freed)).build();
+    if (late.is(Trait.LEASE_BOUND)) {
+      return command.toBuilder().setOperation(without(operation, freed)).build();
     }
     throw closeJournal(node);
+  }
+
+  /** What is left of a lease-bound command that names a freed inode: the closes of other files. */
+  private static Operation without(Operation operation, LongPredicate freed) {
+    CloseFiles.Builder rest = CloseFiles.newBuilder();
+    for (Close close : operation.getCloseFiles().getClosesList()) {
+      if (!freed.test(close.getInode())) {
+        rest.addCloses(close);
+      }
+    }
+    return Operation.newBuilder().setCloseFiles(rest).build();
   }
 
   private RefusedException closeJournal(int node) {
@@ -189,43 +204,7 @@ final class DelegatedCommands {
         && inodes.exports().find(inode.id) == null;
   }
 
-  /** A node of an older release returns a directory with the files that have their names in it. */
-  private void returned(long inode) {
-    delegations.remove(inode);
-    if (inodes.find(inode) instanceof Directory directory) {
-      directory.visitAfter(
-          0,
-          entry -> {
-            if (delegations.isDelegated(entry.inode) && !inodes.of(entry).isDirectory()) {
-              delegations.remove(entry.inode);
-            }
-            return true;
-          });
-    }
-  }
-
-  /**
-   * Delegates an existing directory with everything below it. The reply names no directory if that
-   * is not possible.
-   */
-  Reply acquire(Acquire acquire, boolean living, long now) {
-    int node = acquire.getNode();
-    DirectoryTree tree =
-        living && inodes.find(acquire.getDirectory()) instanceof Directory top && !isRoot(top)
-            ? DirectoryTree.delegableTo(acquire, inodes, top, false)
-            : null;
-    JournalEpoch holder =
-        JournalEpoch.newBuilder().setNode(node).setJournal(acquire.getJournal()).build();
-    if (tree == null || !delegations.add(tree.numbers(), holder)) {
-      return Reply.newBuilder().setAcquired(Acquired.getDefaultInstance()).build();
-    }
-    tree.numbers().forEach(inodes::noteChanged);
-    return Reply.newBuilder()
-        .setAcquired(Acquired.newBuilder().setDirectory(acquire.getDirectory()).setTime(now))
-        .build();
-  }
-
-  private static boolean isRoot(Directory directory) {
+  static boolean isRoot(Directory directory) {
     return directory.parent == directory.id;
   }
 
@@ -240,14 +219,7 @@ final class DelegatedCommands {
       return;
     }
     returnInodes(batch);
-    for (long inode : batch.getReturnedList()) {
-      if (delegations.holder(inode) == batch.getNode()) {
-        if (batch.getUnused()) {
-          DirectoryTree.whole(inodes, topOf(inode)).numbers().forEach(delegations::remove);
-        }
-        returned(inode);
-      }
-    }
+    trees.returnOfEarlierRun(batch);
   }
 
   /** The node may have written files of other homes, and the opens are lost with its journal. */
@@ -262,28 +234,6 @@ final class DelegatedCommands {
         file.setAtHome(true);
       }
     }
-  }
-
-  /** The highest delegated directory above an inode. */
-  private Directory topOf(long inode) {
-    long found = inodes.find(inode) instanceof Directory ? inode : directoryOf(inode);
-    Directory top = inodes.directory(found);
-    while (delegations.isDelegated(top.parent) && !delegations.isHeldSingly(top.parent)) {
-      top = inodes.directory(top.parent);
-    }
-    return top;
-  }
-
-  /** The delegated directory that has a name of this file. */
-  private long directoryOf(long file) {
-    return delegations
-        .of(delegations.holder(file))
-        .filter(
-            id ->
-                inodes.find(id) instanceof Directory directory
-                    && !directory.visitAfter(0, entry -> entry.inode != file))
-        .findFirst()
-        .orElseThrow(() -> new RefusedException(Errno.ENOENT, "a file without a name"));
   }
 
   private void run(int node, Command command, int revision) {
@@ -309,70 +259,53 @@ final class DelegatedCommands {
   /**
    * The delegated inodes that have to be returned before this command can be applied; usually none.
    */
-  List<Long> heldFor(Operation operation) {
-    long locked = LockRights.lockedBy(operation);
+  List<Long> heldFor(Description command) {
+    long locked = command.is(Trait.LOCKS) ? command.subject() : 0;
     if (inodes.lockRights().holder(locked) != 0) {
-      return List.of(LockRights.key(locked));
+      return List.of(LegacyLockRights.key(locked));
     }
     if (delegations.isEmpty()) {
       return List.of();
     }
+    Operation operation = command.operation();
+    List<Long> needed =
+        switch (operation.getOperationCase()) {
+          case ACQUIRE -> trees.heldWithin(operation.getAcquire());
+          case SALVAGE -> neededToSalvage(command);
+          case ADD_LOCK_MARK ->
+              delegations.holder(locked) == operation.getAddLockMark().getNode()
+                  ? List.of()
+                  : command.inodes();
+          case OPEN_FILES -> List.of(); // it leaves out what is delegated
+          case SET_QUOTA -> List.of(); // the leader recalls the directory's tree afterwards
+          default -> Footprint.of(inodes, command);
+        };
     List<Long> held = new ArrayList<>();
-    switch (operation.getOperationCase()) {
-      case ACQUIRE -> held.addAll(heldWithin(operation.getAcquire()));
-      case SALVAGE -> {
-        add(held, InodeId.ROOT.value(), SalvageCommand.directoryOf(operation.getSalvage()));
-        NamedInodes.of(operation).forEach(inode -> add(held, inode));
-        operation
-            .getSalvage()
-            .getChangesList()
-            .forEach(
-                change ->
-                    Footprint.of(inodes, change.getCommand().getOperation())
-                        .forEach(inode -> add(held, inode)));
+    for (long inode : needed) {
+      if (delegations.isDelegated(inode)) {
+        held.add(inode);
       }
-      case ADD_LOCK_MARK -> {
-        if (delegations.holder(locked) != operation.getAddLockMark().getNode()) {
-          add(held, locked);
-        }
-      }
-      case OPEN_FILES -> {} // it leaves out what is delegated
-      case SET_QUOTA -> {} // the leader recalls everything below the directory afterwards
-      default -> Footprint.of(inodes, operation).forEach(inode -> add(held, inode));
     }
-    for (long directory : Footprint.between(inodes, operation)) {
+    for (long directory : Footprint.between(inodes, command)) {
       if (delegations.isHeldSingly(directory)) {
         held.add(directory);
       }
     }
-    held.removeIf(inode -> delegations.permits(operation.getForwarded(), inode));
+    if (!held.isEmpty()) {
+      held.removeIf(inode -> delegations.permits(operation.getForwarded(), inode));
+    }
     return held;
   }
 
-  /** The parts of a directory that the node has already, if it can get the whole. */
-  private List<Long> heldWithin(Acquire acquire) {
-    DirectoryTree tree =
-        inodes.find(acquire.getDirectory()) instanceof Directory top
-            ? DirectoryTree.delegableTo(acquire, inodes, top, true)
-            : null;
-    return tree == null
-        ? List.of()
-        : tree.directories().stream().filter(delegations::isDelegated).toList();
-  }
-
-  private void add(List<Long> held, long inode) {
-    if (delegations.isDelegated(inode)) {
-      held.add(inode);
+  private List<Long> neededToSalvage(Description command) {
+    Salvage salvage = command.operation().getSalvage();
+    long root = InodeId.ROOT.value();
+    Entry found = inodes.entry(new ChangedName(root, SalvageCommand.directoryOf(salvage)));
+    List<Long> needed = new ArrayList<>(found == null ? List.of(root) : List.of(root, found.inode));
+    needed.addAll(command.inodes());
+    for (var change : salvage.getChangesList()) {
+      needed.addAll(Footprint.of(inodes, Description.of(change.getCommand().getOperation())));
     }
-  }
-
-  private void add(List<Long> held, long parent, ByteString name) {
-    add(held, parent);
-    if (inodes.find(parent) instanceof Directory directory) {
-      Entry entry = directory.find(name);
-      if (entry != null) {
-        add(held, entry.inode);
-      }
-    }
+    return needed;
   }
 }

@@ -1,5 +1,9 @@
 package io.regionfs.metaserver.state;
 
+import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
+import io.regionfs.meta.Description.Trait;
 import io.regionfs.meta.Revision;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.AddNode;
@@ -8,8 +12,6 @@ import io.regionfs.proto.Create;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.FileType;
-import io.regionfs.proto.Link;
-import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SnapshotInode;
@@ -102,8 +104,7 @@ public final class DelegatedNamespace {
       if (changes.getInodes(i).getId() == id) {
         directory.followNames(changes.getInodes(i));
         DirectoryEntry entry = changes.getEntries(i).getEntries(0);
-        Runnable count =
-            privateInodes.beforeChange(List.of(new Footprint.ChangedName(id, entry.getName())));
+        Runnable count = privateInodes.beforeChange(List.of(new ChangedName(id, entry.getName())));
         follow(directory, entry);
         count.run();
         told = true;
@@ -164,22 +165,21 @@ public final class DelegatedNamespace {
 
   /**
    * Whether the delegation serves as a lease on the inode: its attributes here are current, or this
-   * node is the only writer of another host's file.
+   * node is the file's only writer.
    */
   public boolean isLeased(long inode) {
-    return namespace.isSettled(inode)
-        || (namespace.isOnlyWriter(inode, node) && !namespace.hasBytesAt(inode, node));
+    return namespace.isSettled(inode) || namespace.isOnlyWriter(inode, node);
   }
 
   /** The command's {@link Footprint}, as far as it can be seen from here. */
-  public List<Long> footprint(Operation operation) {
-    List<Long> named = Footprint.of(inodes, operation);
-    List<Long> between = Footprint.between(inodes, operation);
+  public List<Long> footprint(Description command) {
+    List<Long> named = Footprint.of(inodes, command);
+    List<Long> between = Footprint.between(inodes, command);
     return between.isEmpty() ? named : Stream.concat(named.stream(), between.stream()).toList();
   }
 
-  public boolean movesDirectory(Operation operation) {
-    return !Footprint.movedDirectories(inodes, operation).isEmpty();
+  public boolean movesDirectory(Description command) {
+    return !Footprint.movedDirectories(inodes, command).isEmpty();
   }
 
   public boolean knowsAll(List<Long> footprint) {
@@ -192,36 +192,28 @@ public final class DelegatedNamespace {
   }
 
   /** Whether the outcome of the command depends only on its footprint. */
-  public boolean isLocal(Operation operation) {
-    return switch (operation.getOperationCase()) {
-      // Whether a new file is striped depends on other nodes, which only the service knows.
-      case CREATE ->
-          !operation.getCreate().hasExporter()
-              && operation.getCreate().getLayout().getPartsCount() <= 1;
-      case LINK -> isLocal(operation.getLink());
-      case RENAME -> staysUnderItsRules(operation);
-      case SET_XATTR, REMOVE_XATTR ->
-          !operation.getSetXattr().getName().equals(PlacementXattrs.REPLICAS)
-              && !operation.getSetXattr().getName().equals(PlacementXattrs.STRIPE)
-              && !EvictionRule.isChangedBy(operation);
-      case REMOVE, SET_ATTRIBUTES, OPEN, CLOSE, CLOSE_FILES, SETTLE, ADD_LOCK_MARK -> true;
-      default -> false;
-    };
+  public boolean isLocal(Description command) {
+    ByteString xattr = command.operation().getSetXattr().getName();
+    return command.is(Trait.DELEGABLE)
+        && staysUnderItsRules(command)
+        && !xattr.equals(PlacementXattrs.REPLICAS)
+        && !xattr.equals(PlacementXattrs.STRIPE)
+        && !EvictionRule.isChangedBy(command.operation());
   }
 
-  private boolean isLocal(Link link) {
-    Inode inode = inodes.find(link.getInode());
-    return inode == null || staysUnder(inode.quota, link.getParent());
-  }
-
-  private boolean staysUnderItsRules(Operation rename) {
-    long from = rename.getRename().getOldParent();
-    long to = rename.getRename().getNewParent();
+  /** Only the service knows whether another quota has room for what gets a name under it. */
+  private boolean staysUnderItsRules(Description command) {
+    if (command.target() == null || !holds(command.target().directory())) {
+      return true;
+    }
+    long to = command.target().directory();
+    if (command.source() == null) {
+      Inode linked = inodes.find(command.subject());
+      return linked == null || linked.quota == within(to);
+    }
+    long from = command.source().directory();
     return !holds(from)
-        || !holds(to)
-        || (staysUnder(within(from), to)
-            && (evicting.contains(from) == evicting.contains(to)
-                || Footprint.movedDirectories(inodes, rename).isEmpty()));
+        || (within(from) == within(to) && (evicts(from) == evicts(to) || !movesDirectory(command)));
   }
 
   public boolean evicts(long directory) {
@@ -229,12 +221,12 @@ public final class DelegatedNamespace {
   }
 
   /** Whether the command makes or opens for writing what may be evicted. */
-  public boolean isEvictable(Operation operation) {
+  public boolean isEvictable(Description command) {
     return !evicting.isEmpty()
-        && (operation.hasCreate()
-            ? evicting.contains(operation.getCreate().getParent())
-            : operation.getOpen().getWrite()
-                && evicting.contains(directoryOf(operation.getOpen().getInode())));
+        && (command.makesInode()
+            ? evicting.contains(command.directories().get(0))
+            : command.operation().getOpen().getWrite()
+                && evicting.contains(directoryOf(command.subject())));
   }
 
   /** Whether the file has bytes at other hosts than this one and these. */
@@ -257,11 +249,6 @@ public final class DelegatedNamespace {
     return inode == null || inode.isDirectory() || inode.namedIn == null ? id : inode.namedIn.id;
   }
 
-  /** Only the service knows whether another quota has room for what gets a name under it. */
-  private boolean staysUnder(long quota, long parent) {
-    return !holds(parent) || within(parent) == quota;
-  }
-
   private long within(long directory) {
     return inodes.find(directory) instanceof Directory found ? inodes.quotas().within(found) : 0;
   }
@@ -279,7 +266,7 @@ public final class DelegatedNamespace {
 
   /** Whether the query can be answered from what is here. */
   public boolean covers(Query query) {
-    return knows(NamedInodes.of(query));
+    return knows(Footprint.of(query));
   }
 
   public Reply query(Query query) {
@@ -287,10 +274,8 @@ public final class DelegatedNamespace {
   }
 
   /** The files that a command may remove; see {@link EndangeredFiles}. */
-  public List<Long> endangeredBy(Operation operation) {
-    return EndangeredFiles.mayExist(operation)
-        ? EndangeredFiles.of(namespace, operation)
-        : List.of();
+  public List<Long> endangeredBy(Description command) {
+    return EndangeredFiles.of(namespace, command);
   }
 
   /** Whether the inode is here and no command has opened it. */
@@ -301,14 +286,14 @@ public final class DelegatedNamespace {
 
   /** Applies a command. The caller has given it a time and, for a new inode, a number. */
   public Reply apply(Command command) {
-    Runnable count = privateInodes.beforeChange(Footprint.names(command.getOperation()));
+    Description described = Description.of(command.getOperation());
+    Runnable count = privateInodes.beforeChange(described.names());
     namespace.mutations().begin();
     Reply reply = namespace.applyDelegated(command, Revision.LATEST);
     namespace.mutations().end();
     inodes.forgetDead();
     backups.added(command.getNewInode());
-    if (isEvictable(command.getOperation())
-        && inodes.find(command.getNewInode()) instanceof Directory made) {
+    if (isEvictable(described) && inodes.find(command.getNewInode()) instanceof Directory made) {
       evicting.add(made.id);
     }
     count.run();

@@ -1,10 +1,11 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DelegatedPartQuery;
 import io.regionfs.proto.DirectoryEntry;
-import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SnapshotEntries;
 import io.regionfs.proto.SnapshotInode;
@@ -88,11 +89,11 @@ final class DelegatedRecords {
   }
 
   /** What a forwarded command has just made of its sender's directories. */
-  static DelegatedPart changedBy(Inodes inodes, Operation operation) {
+  static DelegatedPart changedBy(Inodes inodes, Description command) {
     DelegatedPart.Builder changed = DelegatedPart.newBuilder();
-    for (Footprint.ChangedName name : Footprint.names(operation)) {
-      if (inodes.delegations().permits(operation.getForwarded(), name.directory())) {
-        Entry entry = name.entryIn(inodes);
+    for (ChangedName name : command.names()) {
+      if (inodes.delegations().permits(command.operation().getForwarded(), name.directory())) {
+        Entry entry = inodes.entry(name);
         changed.addInodes(inodes.get(name.directory()).record().clearXattrs());
         changed
             .addEntriesBuilder()

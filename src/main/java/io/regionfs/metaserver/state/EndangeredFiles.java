@@ -1,9 +1,9 @@
 package io.regionfs.metaserver.state;
 
-import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
+import io.regionfs.meta.Description.Trait;
 import io.regionfs.proto.FileType;
-import io.regionfs.proto.Operation;
-import io.regionfs.proto.Rename;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongPredicate;
@@ -17,44 +17,19 @@ import org.jspecify.annotations.Nullable;
 public final class EndangeredFiles {
   private EndangeredFiles() {}
 
-  /** Whether a command of this kind can endanger any file. */
-  public static boolean mayExist(Operation operation) {
-    return switch (operation.getOperationCase()) {
-      case REMOVE -> !operation.getRemove().getDirectory();
-      case CHANGE_CACHE ->
-          operation.getChangeCache().getEntriesList().stream()
-              .anyMatch(entry -> entry.getReplaces() != 0);
-      case RENAME, LINK, ACQUIRE_INODES, END_EXPORT, EVICT -> true;
-      default -> false;
-    };
-  }
-
   /** The files that the command would endanger if it were applied now. */
-  public static List<Long> of(Namespace namespace, Operation operation) {
-    Inodes inodes = namespace.inodes();
+  public static List<Long> of(Namespace namespace, Description command) {
+    if (!command.is(Trait.ENDANGERS) || command.operation().hasEvict()) {
+      return command.endangered(); // victims count whatever their type
+    }
     List<Long> files = new ArrayList<>(2);
-    switch (operation.getOperationCase()) {
-      case REMOVE ->
-          add(
-              files,
-              named(inodes, operation.getRemove().getParent(), operation.getRemove().getName()));
-      case RENAME -> {
-        Rename rename = operation.getRename();
-        add(files, named(inodes, rename.getOldParent(), rename.getOldName()));
-        add(files, named(inodes, rename.getNewParent(), rename.getNewName()));
+    if (command.source() != null) {
+      for (ChangedName name : command.names()) {
+        add(files, namespace.inodes().behind(name));
       }
-      case LINK -> add(files, inodes.find(operation.getLink().getInode()));
-      case END_EXPORT -> add(files, inodes.find(operation.getEndExport()));
-      case EVICT ->
-          operation.getEvict().getVictimsList().forEach(victim -> files.add(victim.getInode()));
-      case CHANGE_CACHE ->
-          operation
-              .getChangeCache()
-              .getEntriesList()
-              .forEach(entry -> add(files, inodes.find(entry.getReplaces())));
-      case ACQUIRE_INODES ->
-          operation.getAcquireInodes().getInodesList().forEach(id -> add(files, inodes.find(id)));
-      default -> {}
+    }
+    for (long inode : command.endangered()) {
+      add(files, namespace.inodes().find(inode));
     }
     return files;
   }
@@ -87,11 +62,6 @@ public final class EndangeredFiles {
         && inode.opens != null
         && !inode.opens.writes(node)
         && !inodes.delegations().isDelegated(file);
-  }
-
-  private static @Nullable Inode named(Inodes inodes, long parent, ByteString name) {
-    Entry entry = inodes.find(parent) instanceof Directory directory ? directory.find(name) : null;
-    return entry == null ? null : inodes.of(entry);
   }
 
   private static void add(List<Long> files, @Nullable Inode inode) {

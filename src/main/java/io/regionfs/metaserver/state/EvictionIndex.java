@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
-import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.Exports.Place;
@@ -9,8 +10,6 @@ import io.regionfs.proto.Evict;
 import io.regionfs.proto.EvictingDirectories;
 import io.regionfs.proto.EvictingDirectory;
 import io.regionfs.proto.Operation;
-import io.regionfs.proto.Rename;
-import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.Victim;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -172,22 +171,19 @@ public final class EvictionIndex {
 
   /** Returns whether a directory has moved. */
   private boolean follow(Inodes inodes, Operation operation, long now) {
-    switch (operation.getOperationCase()) {
-      case CREATE ->
-          named(inodes, operation.getCreate().getParent(), operation.getCreate().getName(), now);
-      case LINK ->
-          named(inodes, operation.getLink().getParent(), operation.getLink().getName(), now);
-      case OPEN -> opened(operation.getOpen().getInode(), now, 0);
-      case SET_ATTRIBUTES -> {
-        SetAttributes change = operation.getSetAttributes();
-        File file = files.get(change.getInode());
-        if (file != null && change.hasMtime()) { // it hides the writes before it
-          written(file, now);
-        }
+    Description command = Description.of(operation);
+    File file = files.get(command.subject());
+    if (command.target() != null) {
+      named(inodes, command.target(), now);
+      if (command.source() != null) { // it has an inode after an exchange
+        named(inodes, command.source(), now);
       }
-      default -> {}
+    } else if (operation.hasOpen()) {
+      opened(command.subject(), now, 0);
+    } else if (file != null && operation.getSetAttributes().hasMtime()) {
+      written(file, now); // the new time hides the writes before it
     }
-    return operation.hasRename() && renamed(inodes, operation.getRename(), now);
+    return !Footprint.movedDirectories(inodes, command).isEmpty();
   }
 
   private void written(File file, long time) {
@@ -222,30 +218,14 @@ public final class EvictionIndex {
     }
   }
 
-  private boolean renamed(Inodes inodes, Rename rename, long now) {
-    Inode moved = inodeNamed(inodes, rename.getNewParent(), rename.getNewName());
-    Inode exchanged = inodeNamed(inodes, rename.getOldParent(), rename.getOldName());
-    named(inodes, rename.getNewParent(), rename.getNewName(), now);
-    named(inodes, rename.getOldParent(), rename.getOldName(), now);
-    return rename.getOldParent() != rename.getNewParent()
-        && (moved instanceof Directory || exchanged instanceof Directory);
-  }
-
-  private static @Nullable Inode inodeNamed(Inodes inodes, long parent, ByteString name) {
-    Entry entry = inodes.find(parent) instanceof Directory directory ? directory.find(name) : null;
-    return entry == null ? null : inodes.of(entry);
-  }
-
-  private void named(Inodes inodes, long directory, ByteString name, long now) {
-    if (inodes.find(directory) instanceof Directory parent) {
-      Entry entry = parent.find(name);
-      if (entry != null) {
-        boolean known = files.containsKey(entry.inode);
-        add(inodes, new Place(directory, entry), now, each -> EvictionRule.of(inodes, each));
-        File file = files.get(entry.inode);
-        if (!known && file != null && file.regular && file.tree != null) {
-          file.tree.counts.setMisses(file.tree.counts.getMisses() + 1);
-        }
+  private void named(Inodes inodes, ChangedName name, long now) {
+    Entry entry = inodes.entry(name);
+    if (entry != null) {
+      boolean known = files.containsKey(entry.inode);
+      add(inodes, new Place(name.directory(), entry), now, each -> EvictionRule.of(inodes, each));
+      File file = files.get(entry.inode);
+      if (!known && file != null && file.regular && file.tree != null) {
+        file.tree.counts.setMisses(file.tree.counts.getMisses() + 1);
       }
     }
   }

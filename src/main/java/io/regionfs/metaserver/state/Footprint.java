@@ -1,9 +1,9 @@
 package io.regionfs.metaserver.state;
 
-import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.proto.FileType;
-import io.regionfs.proto.Operation;
-import io.regionfs.proto.Rename;
+import io.regionfs.proto.Query;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -17,52 +17,30 @@ import org.jspecify.annotations.Nullable;
 public final class Footprint {
   private Footprint() {}
 
-  /** A name that a command adds, removes or gives another inode. */
-  record ChangedName(long directory, ByteString name) {
-    @Nullable Entry entryIn(Inodes inodes) {
-      return inodes.find(directory) instanceof Directory found ? found.find(name) : null;
-    }
-  }
-
-  static List<ChangedName> names(Operation operation) {
-    Rename rename = operation.getRename();
-    return switch (operation.getOperationCase()) {
-      case CREATE ->
-          List.of(
-              new ChangedName(operation.getCreate().getParent(), operation.getCreate().getName()));
-      case LINK ->
-          List.of(new ChangedName(operation.getLink().getParent(), operation.getLink().getName()));
-      case REMOVE ->
-          List.of(
-              new ChangedName(operation.getRemove().getParent(), operation.getRemove().getName()));
-      case RENAME ->
-          List.of(
-              new ChangedName(rename.getOldParent(), rename.getOldName()),
-              new ChangedName(rename.getNewParent(), rename.getNewName()));
-      default -> List.of();
+  /** The inode that a query is about; 0 if it is about none that can be delegated. */
+  public static long of(Query query) {
+    return switch (query.getQueryCase()) {
+      case LOOKUP -> query.getLookup().getParent();
+      case ATTRIBUTES_OF -> query.getAttributesOf();
+      case LIST -> query.getList().getDirectory();
+      case LINK_TARGET_OF -> query.getLinkTargetOf();
+      case XATTR -> query.getXattr().getInode();
+      case XATTR_NAMES_OF -> query.getXattrNamesOf();
+      case CONFLICTING_LOCK -> query.getConflictingLock().getInode();
+      case EXPORT_OF -> query.getExportOf();
+      default -> 0;
     };
   }
 
-  /** The directories in which a command changes names. */
-  public static List<Long> directories(Operation operation) {
-    List<Long> all = new ArrayList<>(2);
-    for (ChangedName changed : names(operation)) {
-      if (!all.contains(changed.directory)) {
-        all.add(changed.directory);
-      }
-    }
-    return all;
-  }
-
   /** All but those {@link #between} two directories. */
-  static List<Long> of(Inodes inodes, Operation operation) {
-    if (!operation.hasRemove() && !operation.hasRename()) {
-      return NamedInodes.of(operation);
+  static List<Long> of(Inodes inodes, Description command) {
+    if (command.source() == null) {
+      return command.inodes();
     }
     List<Long> all = new ArrayList<>(4);
-    for (ChangedName changed : names(operation)) {
-      all.add(changed.directory);
-      Entry entry = changed.entryIn(inodes);
+    for (ChangedName changed : command.names()) {
+      all.add(changed.directory());
+      Entry entry = inodes.entry(changed);
       if (entry != null) {
         all.add(entry.inode);
       }
@@ -70,14 +48,23 @@ public final class Footprint {
     return all;
   }
 
+  /** The existing inode to which a command gives a name; null if there is none. */
+  static @Nullable Inode moved(Inodes inodes, Description command) {
+    ChangedName source = command.source();
+    if (command.target() == null) {
+      return null;
+    }
+    return source == null ? inodes.find(command.subject()) : inodes.behind(source);
+  }
+
   /** The directories that have the names of a rename between two directories. */
-  static List<Long> movedDirectories(Inodes inodes, Operation operation) {
-    if (operation.getRename().getOldParent() == operation.getRename().getNewParent()) {
+  static List<Long> movedDirectories(Inodes inodes, Description command) {
+    if (!command.crossesDirectories()) {
       return List.of();
     }
     List<Long> moved = new ArrayList<>(2);
-    for (ChangedName changed : names(operation)) {
-      Entry entry = changed.entryIn(inodes);
+    for (ChangedName changed : command.names()) {
+      Entry entry = inodes.entry(changed);
       if (entry != null && entry.type() == FileType.FILE_TYPE_DIRECTORY) {
         moved.add(entry.inode);
       }
@@ -89,12 +76,12 @@ public final class Footprint {
    * If a directory moves: the ways up from its old and its new parent, until they meet. They show
    * that it does not move below itself, as long as nobody else moves one of these.
    */
-  static List<Long> between(Inodes inodes, Operation operation) {
-    if (movedDirectories(inodes, operation).isEmpty()) {
+  static List<Long> between(Inodes inodes, Description command) {
+    if (movedDirectories(inodes, command).isEmpty()) {
       return List.of();
     }
-    Set<Long> ways = new LinkedHashSet<>(wayUp(inodes, operation.getRename().getOldParent()));
-    for (long directory : wayUp(inodes, operation.getRename().getNewParent())) {
+    Set<Long> ways = new LinkedHashSet<>(wayUp(inodes, command.directories().get(0)));
+    for (long directory : wayUp(inodes, command.directories().get(1))) {
       if (!ways.remove(directory)) {
         ways.add(directory);
       }

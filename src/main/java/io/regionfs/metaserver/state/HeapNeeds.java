@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
-import io.regionfs.proto.LockKind;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.Trait;
 import io.regionfs.proto.Operation;
 
 /** Which commands make a namespace larger, and so are refused while the heap is full. */
@@ -11,25 +12,19 @@ public final class HeapNeeds {
   private HeapNeeds() {}
 
   /** About how many bytes of heap the command adds; 0 if the state cannot go on growing by it. */
-  public static long of(Operation operation) {
+  public static long of(Description command) {
+    Operation operation = command.operation();
     return switch (operation.getOperationCase()) {
-      case CREATE, LINK, SET_XATTR, ACQUIRE_INODES -> ofOne(operation);
       case CHANGE_CACHE ->
           operation.getChangeCache().getEntriesList().stream()
               .filter(entry -> entry.getReplaces() == 0)
               .mapToLong(entry -> 2 * OBJECT_BYTES + entry.getSerializedSize())
               .sum();
-      case LOCK ->
-          operation.getLock().getKind() == LockKind.LOCK_KIND_UNLOCK ? 0 : ofOne(operation);
       case DELEGATED ->
           operation.getDelegated().getCommandsList().stream()
-              .mapToLong(command -> of(command.getOperation()))
+              .mapToLong(one -> of(Description.of(one.getOperation())))
               .sum();
-      default -> 0;
+      default -> command.is(Trait.GROWS) ? OBJECT_BYTES + operation.getSerializedSize() : 0;
     };
-  }
-
-  private static long ofOne(Operation operation) {
-    return OBJECT_BYTES + operation.getSerializedSize();
   }
 }

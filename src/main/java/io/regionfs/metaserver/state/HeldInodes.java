@@ -1,9 +1,8 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Description;
 import io.regionfs.model.InodeId;
-import io.regionfs.proto.Operation;
 import io.regionfs.proto.Remove;
-import io.regionfs.proto.Rename;
 import io.regionfs.proto.Victim;
 import java.util.List;
 import java.util.Set;
@@ -38,29 +37,25 @@ public final class HeldInodes {
   }
 
   /** Those that a command has just put under other quotas or rules of eviction. */
-  public List<Long> underOtherRulesAfter(Operation operation) {
-    List<Long> tops =
-        switch (operation.getOperationCase()) {
-          case SET_QUOTA -> NamedInodes.of(operation);
-          case SET_XATTR, REMOVE_XATTR ->
-              EvictionRule.isChangedBy(operation) ? NamedInodes.of(operation) : List.of();
-          case RENAME ->
-              crossesRules(operation.getRename())
-                  ? Footprint.movedDirectories(inodes, operation)
-                  : List.of();
-          default -> List.of();
-        };
+  public List<Long> underOtherRulesAfter(Description command) {
+    boolean setsRules =
+        command.operation().hasSetQuota() || EvictionRule.isChangedBy(command.operation());
+    List<Long> tops = setsRules ? command.inodes() : movedAcrossRules(command);
     return tops.isEmpty()
         ? tops
         : Stream.concat(tops.stream().filter(delegations::isDelegated), below(tops).stream())
             .toList();
   }
 
-  private boolean crossesRules(Rename rename) {
-    return inodes.find(rename.getOldParent()) instanceof Directory from
-        && inodes.find(rename.getNewParent()) instanceof Directory to
-        && (inodes.quotas().within(from) != inodes.quotas().within(to)
-            || !EvictionRule.of(inodes, from).equals(EvictionRule.of(inodes, to)));
+  private List<Long> movedAcrossRules(Description command) {
+    List<Long> moved = Footprint.movedDirectories(inodes, command);
+    boolean crosses =
+        !moved.isEmpty()
+            && inodes.find(command.directories().get(0)) instanceof Directory from
+            && inodes.find(command.directories().get(1)) instanceof Directory to
+            && (inodes.quotas().within(from) != inodes.quotas().within(to)
+                || !EvictionRule.of(inodes, from).equals(EvictionRule.of(inodes, to)));
+    return crosses ? moved : List.of();
   }
 
   /** Those below these directories, and the files of which that is not known. */

@@ -108,7 +108,7 @@ class Inode {
     if (record.getOpensCount() > 0) {
       opens = new Opens(record.getOpensList(), record.getShared());
       if (record.hasLocks()) {
-        opens.setLocks(new InodeLocks(record.getLocks()));
+        opens.setLocks(new LegacyInodeLocks(record.getLocks()));
       }
     }
   }
@@ -355,7 +355,8 @@ class Inode {
   }
 
   /**
-   * Sets the change time. It never stays the same: {@link OldLayoutCommands#move} relies on that.
+   * Sets the change time. It never stays the same: {@link LegacyLayoutCommands#move} relies on
+   * that.
    */
   final void changed(Stamp now) {
     ctime = now.next(ctime);
@@ -446,7 +447,7 @@ class Inode {
             .setQuota(quota);
     if (opens != null) {
       record.addAllOpens(opens.records()).setShared(opens.isShared());
-      InodeLocks locks = opens.locks();
+      LegacyInodeLocks locks = opens.locks();
       if (locks != null) {
         record.setLocks(locks.record(id));
       }

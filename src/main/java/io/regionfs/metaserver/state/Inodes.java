@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
@@ -35,7 +36,7 @@ public final class Inodes {
   private final Interner<Xattrs> sharedXattrs = new Interner<>();
   private final Interner<ByteString> sharedBytes = new Interner<>();
   private final LockMarks lockMarks = new LockMarks();
-  private final LockRights lockRights = new LockRights();
+  private final LegacyLockRights lockRights = new LegacyLockRights();
   private final Exports exports = new Exports();
   private final NavigableSet<Long> evicting = new TreeSet<>();
   private final TreeSet<Long> caches = new TreeSet<>();
@@ -82,13 +83,13 @@ public final class Inodes {
     return lockMarks;
   }
 
-  public LockRights lockRights() {
+  public LegacyLockRights lockRights() {
     return lockRights;
   }
 
-  /** The node that has a delegated inode or a {@link LockRights#key}; 0: none. */
+  /** The node that has a delegated inode or a {@link LegacyLockRights#key}; 0: none. */
   public int holderOf(long key) {
-    return key < 0 ? lockRights.holder(LockRights.key(key)) : delegations.holder(key);
+    return key < 0 ? lockRights.holder(LegacyLockRights.key(key)) : delegations.holder(key);
   }
 
   public Quotas quotas() {
@@ -468,5 +469,16 @@ public final class Inodes {
         throw new RefusedException(Errno.EINVAL, "name with a slash or NUL");
       }
     }
+  }
+
+  /** Null if there is no such directory, or no such name in it. */
+  @Nullable Entry entry(ChangedName name) {
+    return find(name.directory()) instanceof Directory found ? found.find(name.name()) : null;
+  }
+
+  /** The inode behind an {@link #entry}; null if there is none. */
+  @Nullable Inode behind(ChangedName name) {
+    Entry entry = entry(name);
+    return entry == null ? null : of(entry);
   }
 }

@@ -50,7 +50,7 @@ final class LayoutCommands {
       return Layout.NONE;
     }
     if (!create.hasLayout()) {
-      return OldLayoutCommands.askedFor(create);
+      return LegacyLayoutCommands.askedFor(create);
     }
     Layout asked = Messages.layout(create.getLayout()).withVersion(1);
     LayoutShape.check(asked);

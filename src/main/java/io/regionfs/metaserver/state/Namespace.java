@@ -1,6 +1,8 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
@@ -51,7 +53,7 @@ public final class Namespace {
   private final MutationListener mutations = new MutationListener();
   private final Inodes inodes = new Inodes(mutations);
   private final Nodes nodes = new Nodes(inodes);
-  private final LockCommands locks = new LockCommands(inodes, nodes, mutations);
+  private final LegacyLockCommands locks = new LegacyLockCommands(inodes, nodes, mutations);
   private final ReplyCache replyCache = new ReplyCache();
   private final ExportCommands exports = new ExportCommands(inodes, nodes, mutations);
   private final Seals seals = new Seals(inodes, nodes);
@@ -64,7 +66,7 @@ public final class Namespace {
       new NameCommands(inodes, nodes, sessions, inodeCommands, layouts, quotas);
   private final Renames renames = new Renames(inodes, quotas);
   private final CacheCommands caches = new CacheCommands(inodes, nodes);
-  private final OldLayoutCommands oldLayouts = new OldLayoutCommands(inodes, nodes, layouts);
+  private final LegacyLayoutCommands oldLayouts = new LegacyLayoutCommands(inodes, nodes, layouts);
   private final Queries queries = new Queries(inodes, locks, exports, allowances);
   private final DelegatedCommands delegated = new DelegatedCommands(inodes, this::applyDelegated);
   private final JournalBackupCommands journalBackups =
@@ -122,13 +124,14 @@ public final class Namespace {
         return NO_SESSION;
       }
     }
-    List<Long> held = delegated.heldFor(command.getOperation());
+    Description described = Description.of(command.getOperation());
+    List<Long> held = delegated.heldFor(described);
     if (!held.isEmpty()) {
       return FixedReplies.delegated(held);
     }
     if (locks.needsNewVerdict(command.getOperation())) {
       return FixedReplies.delegated(
-          List.of(LockRights.key(command.getOperation().getLock().getInode())));
+          List.of(LegacyLockRights.key(command.getOperation().getLock().getInode())));
     }
     commands++;
     Stamp now =
@@ -145,10 +148,7 @@ public final class Namespace {
     }
     mutations.end();
     if (command.getOperation().hasForwarded() && reply.getErrno() == 0) {
-      reply =
-          reply.toBuilder()
-              .setForwarded(DelegatedRecords.changedBy(inodes, command.getOperation()))
-              .build();
+      reply = reply.toBuilder().setForwarded(DelegatedRecords.changedBy(inodes, described)).build();
     }
     reply = FixedReplies.asOf(command.getRevision(), reply);
     if (repeatable && !(command.getOperation().hasOpenSession() && reply.getErrno() != 0)) {
@@ -199,9 +199,6 @@ public final class Namespace {
         operation.getEndLockMarks().getMarksList().forEach(inodes.lockMarks()::end);
         yield FixedReplies.DONE;
       }
-      case LOCK, CANCEL_LOCK, END_LOCKS -> locks.run(operation);
-      case TAKE_LOCK_RIGHT -> locks.take(operation.getTakeLockRight());
-      case RETURN_LOCK_RIGHT -> sessions.takeBack(operation.getReturnLockRight());
       case EXPORT_FILE -> exports.export(operation.getExportFile());
       case END_EXPORT -> exports.end(operation.getEndExport(), now);
       case SET_XATTR -> {
@@ -214,9 +211,6 @@ public final class Namespace {
       case END_LAPSED_WRITES -> endLapsedWrites(operation.getEndLapsedWrites());
       case FORGET_NODE -> forgetNode(operation.getForgetNode());
       case CHANGE_LAYOUT -> layouts.change(operation.getChangeLayout());
-      case MOVE_FILE -> oldLayouts.move(operation.getMoveFile());
-      case SET_COPIES -> oldLayouts.setCopies(operation.getSetCopies());
-      case TAKE_HOME -> oldLayouts.takeHome(operation.getTakeHome());
       case DROPPED -> dropped(operation.getDropped());
       case SETTLE -> sessions.settle(operation.getSettle(), now);
       case OPEN_SESSION -> openSession(command);
@@ -225,8 +219,10 @@ public final class Namespace {
       case ADD_REPLICA -> addReplica(operation.getAddReplica());
       case DELEGATED -> journalBackups.run(operation.getDelegated(), now.revision());
       case RESERVE_INODES -> reserve(operation.getReserveInodes());
-      case ACQUIRE -> acquire(operation.getAcquire(), now.nanos());
-      case ACQUIRE_INODES -> acquire(operation.getAcquireInodes(), now.nanos());
+      case ACQUIRE_INODES -> {
+        AcquireInodes chosen = operation.getAcquireInodes();
+        yield delegated.acquire(chosen, nodes.isLiving(chosen.getHolder().getNode()), now.nanos());
+      }
       case SET_QUOTA -> quotas.set(operation.getSetQuota());
       case REPAIR_QUOTAS -> QuotaCheck.run(inodes, true);
       case REQUEST_ALLOWANCE -> allowances.request(operation.getRequestAllowance());
@@ -236,6 +232,18 @@ public final class Namespace {
       case EVICT -> EvictCommand.run(inodes, operation.getEvict(), now);
       case MAKE_ROOM, LOST_BYTES, UNREADABLE, OPERATION_NOT_SET ->
           FixedReplies.refusal(Errno.EINVAL, "unknown operation");
+
+      // Only older logs and nodes have these.
+      case LOCK, CANCEL_LOCK, END_LOCKS -> locks.run(operation);
+      case TAKE_LOCK_RIGHT -> locks.take(operation.getTakeLockRight());
+      case RETURN_LOCK_RIGHT -> sessions.takeBack(operation.getReturnLockRight());
+      case MOVE_FILE -> oldLayouts.move(operation.getMoveFile());
+      case SET_COPIES -> oldLayouts.setCopies(operation.getSetCopies());
+      case TAKE_HOME -> oldLayouts.takeHome(operation.getTakeHome());
+      case ACQUIRE -> {
+        Acquire tree = operation.getAcquire();
+        yield new LegacyTrees(inodes).acquire(tree, nodes.isLiving(tree.getNode()), now.nanos());
+      }
     };
   }
 
@@ -274,14 +282,6 @@ public final class Namespace {
   /** Whether a living host has still to send the journal of a node. */
   public boolean awaitsJournalOf(int node) {
     return !journalBackups.awaited(node).isEmpty();
-  }
-
-  private Reply acquire(Acquire acquire, long now) {
-    return delegated.acquire(acquire, nodes.isLiving(acquire.getNode()), now);
-  }
-
-  private Reply acquire(AcquireInodes acquire, long now) {
-    return delegated.acquire(acquire, nodes.isLiving(acquire.getHolder().getNode()), now);
   }
 
   private Reply reserve(int count) {
@@ -363,10 +363,10 @@ public final class Namespace {
    * The reply to a command that the caller may not give, or whose directories have to be returned
    * before that is known. Null: the command can be applied. Changes nothing.
    */
-  public @Nullable Reply refusal(Caller caller, Operation operation) {
-    List<Long> held = delegated.heldFor(operation);
+  public @Nullable Reply refusal(Caller caller, Description command) {
+    List<Long> held = delegated.heldFor(command);
     return held.isEmpty()
-        ? CallerCheck.refusal(inodes, caller, operation)
+        ? CallerCheck.refusal(inodes, caller, command)
         : FixedReplies.delegated(held);
   }
 
@@ -420,6 +420,18 @@ public final class Namespace {
   public boolean isSettled(long id) {
     Inode inode = inodes.find(id);
     return inode != null && !inode.isAtHome();
+  }
+
+  /** The inode that has the name; 0: none. */
+  public long numberOf(ChangedName name) {
+    Entry entry = inodes.entry(name);
+    return entry == null ? 0 : entry.inode;
+  }
+
+  /** Empty if the inode is gone. */
+  public Attributes attributesOf(long id) {
+    Inode inode = inodes.find(id);
+    return inode == null ? Attributes.getDefaultInstance() : inode.attributes();
   }
 
   public boolean isDirectory(long id) {
@@ -533,7 +545,7 @@ public final class Namespace {
     return mutations;
   }
 
-  public LockCommands locks() {
+  public LegacyLockCommands locks() {
     return locks;
   }
 

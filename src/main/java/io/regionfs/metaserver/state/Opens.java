@@ -29,7 +29,7 @@ final class Opens {
    * Null while there are no locks. The locks are here because only a node that has the inode open
    * can lock it.
    */
-  private @Nullable InodeLocks locks;
+  private @Nullable LegacyInodeLocks locks;
 
   Opens() {}
 
@@ -101,11 +101,11 @@ final class Opens {
     return nodes.containsKey(node);
   }
 
-  @Nullable InodeLocks locks() {
+  @Nullable LegacyInodeLocks locks() {
     return locks;
   }
 
-  void setLocks(@Nullable InodeLocks locks) {
+  void setLocks(@Nullable LegacyInodeLocks locks) {
     this.locks = locks;
   }
 

@@ -1,9 +1,10 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
-import io.regionfs.proto.Operation;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -87,14 +88,14 @@ public final class PrivateInodes {
   }
 
   /** The trees that a command changes; null if it reaches beyond private trees. */
-  public @Nullable List<Long> treesOf(Operation operation, List<Long> footprint) {
-    if (makesShared(operation.getCreate())) {
+  public @Nullable List<Long> treesOf(Description command, List<Long> footprint) {
+    if (makesShared(command.operation().getCreate())) {
       return null;
     }
     List<Long> trees = new ArrayList<>(2);
     for (long id : footprint) {
       Inode inode = inodes.find(id);
-      if (inode == null || (isPrivate(inode) && needsNoTree(inode, operation))) {
+      if (inode == null || (isPrivate(inode) && needsNoTree(inode, command))) {
         continue;
       }
       long tree = treeOf(id);
@@ -109,9 +110,8 @@ public final class PrivateInodes {
   }
 
   /** Others cannot reach it, or it is a file in one of the command's directories. */
-  private static boolean needsNoTree(Inode inode, Operation operation) {
-    return inode.links == 0
-        || (!inode.isDirectory() && (operation.hasRemove() || operation.hasRename()));
+  private static boolean needsNoTree(Inode inode, Description command) {
+    return inode.links == 0 || (!inode.isDirectory() && command.source() != null);
   }
 
   private boolean makesShared(Create create) {
@@ -119,13 +119,14 @@ public final class PrivateInodes {
   }
 
   /** Whether the command may give a name to something that is not private. */
-  public boolean addsShared(Operation operation) {
-    return switch (operation.getOperationCase()) {
-      case CREATE -> makesShared(operation.getCreate());
-      case LINK -> !contains(operation.getLink().getInode());
-      case RENAME -> Footprint.names(operation).stream().anyMatch(name -> count(name) > 0);
-      default -> false;
-    };
+  public boolean addsShared(Description command) {
+    if (command.makesInode()) {
+      return makesShared(command.operation().getCreate());
+    }
+    return command.target() != null
+        && (command.source() == null
+            ? !contains(command.subject())
+            : command.names().stream().anyMatch(name -> count(name) > 0));
   }
 
   // ---- changes
@@ -149,7 +150,7 @@ public final class PrivateInodes {
   }
 
   /** To be called before these names change. The result is to be run afterwards. */
-  Runnable beforeChange(List<Footprint.ChangedName> names) {
+  Runnable beforeChange(List<ChangedName> names) {
     int[] before = counts(names);
     return () -> {
       int[] after = counts(names);
@@ -161,7 +162,7 @@ public final class PrivateInodes {
     };
   }
 
-  private int[] counts(List<Footprint.ChangedName> names) {
+  private int[] counts(List<ChangedName> names) {
     int[] counts = new int[names.size()];
     for (int i = 0; i < counts.length; i++) {
       counts[i] = count(names.get(i));
@@ -169,8 +170,8 @@ public final class PrivateInodes {
     return counts;
   }
 
-  private int count(Footprint.ChangedName name) {
-    Entry entry = name.entryIn(inodes);
+  private int count(ChangedName name) {
+    Entry entry = inodes.entry(name);
     return entry == null || contains(entry.inode) ? 0 : 1;
   }
 

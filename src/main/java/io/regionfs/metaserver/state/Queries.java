@@ -21,11 +21,15 @@ final class Queries {
   private static final int MOST_ATTRIBUTES = 1_000;
 
   private final Inodes inodes;
-  private final LockCommands locks;
+  private final LegacyLockCommands locks;
   private final ExportCommands exports;
   private final AllowanceCommands allowances;
 
-  Queries(Inodes inodes, LockCommands locks, ExportCommands exports, AllowanceCommands allowances) {
+  Queries(
+      Inodes inodes,
+      LegacyLockCommands locks,
+      ExportCommands exports,
+      AllowanceCommands allowances) {
     this.allowances = allowances;
     this.exports = exports;
     this.inodes = inodes;

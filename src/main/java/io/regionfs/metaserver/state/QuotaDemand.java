@@ -1,9 +1,9 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Description;
 import io.regionfs.metaserver.state.Quota.Use;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Operation;
-import io.regionfs.proto.Rename;
 import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SetAttributes;
 import java.util.List;
@@ -17,16 +17,15 @@ record QuotaDemand(List<Quota> quotas, Use use, long inode) {
   private static final QuotaDemand NONE = new QuotaDemand(List.of(), Use.NONE, 0);
 
   static QuotaDemand of(Inodes inodes, Operation operation) {
+    Description command = Description.of(operation);
+    Inode moved = Footprint.moved(inodes, command);
     try {
+      if (moved != null && command.target() != null) {
+        return moving(inodes, moved, command.target().directory());
+      }
       return switch (operation.getOperationCase()) {
         case CREATE -> of(inodes, operation.getCreate());
         case REQUEST_ALLOWANCE -> of(inodes, operation.getRequestAllowance());
-        case LINK ->
-            moving(
-                inodes,
-                inodes.get(operation.getLink().getInode()),
-                operation.getLink().getParent());
-        case RENAME -> of(inodes, operation.getRename());
         case SET_ATTRIBUTES -> of(inodes, operation.getSetAttributes());
         default -> NONE;
       };
@@ -46,11 +45,6 @@ record QuotaDemand(List<Quota> quotas, Use use, long inode) {
         inodes.quotas().quotas(file.quota, file.uid),
         new Use(0, ask.getLeast() - ask.getHeld()),
         file.id);
-  }
-
-  private static QuotaDemand of(Inodes inodes, Rename rename) {
-    Entry entry = inodes.directory(rename.getOldParent()).find(rename.getOldName());
-    return entry == null ? NONE : moving(inodes, inodes.of(entry), rename.getNewParent());
   }
 
   private static QuotaDemand of(Inodes inodes, SetAttributes change) {

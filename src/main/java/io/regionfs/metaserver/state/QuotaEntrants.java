@@ -1,8 +1,8 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.model.NodeId;
-import io.regionfs.proto.Operation;
-import io.regionfs.proto.Rename;
 import io.regionfs.proto.SetAttributes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -18,31 +18,19 @@ public final class QuotaEntrants {
   private final Quotas quotas;
   private final List<Inode> entering = new ArrayList<>(0);
 
-  QuotaEntrants(Inodes inodes, Operation operation) {
+  QuotaEntrants(Inodes inodes, Description command) {
     this.inodes = inodes;
     this.quotas = inodes.quotas();
-    switch (operation.getOperationCase()) {
-      case RENAME -> renamed(operation.getRename());
-      case LINK ->
-          moved(inodes.find(operation.getLink().getInode()), operation.getLink().getParent());
-      case SET_ATTRIBUTES -> given(operation.getSetAttributes());
-      default -> {}
-    }
-  }
-
-  private void renamed(Rename rename) {
-    if (!quotas.isEmpty()
-        && inodes.find(rename.getOldParent()) instanceof Directory from
-        && inodes.find(rename.getNewParent()) instanceof Directory to) {
-      moved(named(from.find(rename.getOldName())), to.id);
-      if (rename.getFlags() == Renames.EXCHANGE) {
-        moved(named(to.find(rename.getNewName())), from.id);
+    ChangedName source = command.source();
+    ChangedName target = command.target();
+    if (target == null) {
+      given(command.operation().getSetAttributes());
+    } else if (!quotas.isEmpty()) {
+      moved(Footprint.moved(inodes, command), target.directory());
+      if (source != null && command.operation().getRename().getFlags() == Renames.EXCHANGE) {
+        moved(inodes.behind(target), source.directory());
       }
     }
-  }
-
-  private @Nullable Inode named(@Nullable Entry entry) {
-    return entry == null ? null : inodes.of(entry);
   }
 
   private void moved(@Nullable Inode inode, long parent) {

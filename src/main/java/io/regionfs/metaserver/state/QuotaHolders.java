@@ -1,13 +1,9 @@
 package io.regionfs.metaserver.state;
 
-import io.regionfs.metaserver.state.Quota.Use;
-import io.regionfs.proto.Create;
+import io.regionfs.meta.Description;
 import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Operation;
-import io.regionfs.proto.Rename;
-import io.regionfs.proto.RequestAllowance;
 import java.util.List;
-import java.util.function.Predicate;
 
 /** Finds what the leader has to recall from nodes because of quotas. Changes nothing. */
 public final class QuotaHolders {
@@ -29,8 +25,8 @@ public final class QuotaHolders {
   }
 
   /** What the operation would put under a further quota of memory. */
-  public QuotaEntrants entrants(Operation operation) {
-    return new QuotaEntrants(inodes, operation);
+  public QuotaEntrants entrants(Description command) {
+    return new QuotaEntrants(inodes, command);
   }
 
   public boolean isLiving(int node) {
@@ -49,46 +45,29 @@ public final class QuotaHolders {
   }
 
   /** Whether a quota has too little left for what a home needs. */
-  public boolean lacksRoom(RequestAllowance ask) {
+  public boolean lacksRoom(Operation ask) {
     return !lackingRoom(ask).isEmpty();
   }
 
   /** The allowances of a node that may keep a command from finding room. */
   public List<HostAllowance> inTheWayOf(Operation operation, int node) {
-    Predicate<Quota> needed =
-        switch (operation.getOperationCase()) {
-          case CREATE -> lackingRoom(operation.getCreate())::contains;
-          case REQUEST_ALLOWANCE -> lackingRoom(operation.getRequestAllowance())::contains;
-          default -> quota -> true;
-        };
-    return quotas.hosts().of(node, needed);
+    boolean adds = operation.hasRequestAllowance() || Description.of(operation).makesInode();
+    return quotas.hosts().of(node, adds ? lackingRoom(operation)::contains : quota -> true);
   }
 
-  private List<Quota> lackingRoom(Create create) {
-    return inodes.find(create.getParent()) instanceof Directory parent
-        ? lackingRoom(quotas.quotas(quotas.within(parent), create.getUid()), Use.ONE_INODE)
-        : List.of();
-  }
-
-  private List<Quota> lackingRoom(RequestAllowance ask) {
-    Inode inode = inodes.find(ask.getInode());
-    return inode == null
-        ? List.of()
-        : lackingRoom(
-            quotas.quotas(inode.quota, inode.uid), new Use(0, ask.getLeast() - ask.getHeld()));
-  }
-
-  private List<Quota> lackingRoom(List<Quota> all, Use more) {
-    return all.stream().filter(quota -> !more.fitsInto(quotas.left(quota))).toList();
+  private List<Quota> lackingRoom(Operation operation) {
+    QuotaDemand demand = QuotaDemand.of(inodes, operation);
+    return demand.quotas().stream()
+        .filter(quota -> !demand.use().fitsInto(quotas.left(quota)))
+        .toList();
   }
 
   /** Whether a command may change the limits of delegated files, or has just done so. */
-  public boolean changesLimits(Operation operation) {
-    Rename rename = operation.getRename();
-    return operation.hasSetQuota()
-        || (!Footprint.movedDirectories(inodes, operation).isEmpty()
-            && inodes.find(rename.getOldParent()) instanceof Directory from
-            && inodes.find(rename.getNewParent()) instanceof Directory to
+  public boolean changesLimits(Description command) {
+    return command.operation().hasSetQuota()
+        || (!Footprint.movedDirectories(inodes, command).isEmpty()
+            && inodes.find(command.directories().get(0)) instanceof Directory from
+            && inodes.find(command.directories().get(1)) instanceof Directory to
             && quotas.within(from) != quotas.within(to));
   }
 }

@@ -14,8 +14,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A replica's copy of the namespace, with its lock. The log applies commands to it one after the
- * other, as events of the service. Other threads read it for snapshots and metrics. Nothing that
- * runs under the lock waits for anything else.
+ * other, as events of the service. So those events need no lock to read it, and the namespace is
+ * replaced only while the replica does not lead. Other threads read it for snapshots and metrics.
+ * Nothing that runs under the lock waits for anything else.
  */
 public final class Replica {
   private static final int SLICE = 512;

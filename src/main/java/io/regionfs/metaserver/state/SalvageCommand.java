@@ -1,6 +1,8 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
@@ -93,13 +95,11 @@ final class SalvageCommand {
     }
   }
 
-  private @Nullable Inode fileOf(Operation change) {
-    List<Footprint.ChangedName> changedNames = Footprint.names(change);
-    if (changedNames.isEmpty()) {
-      return NamedInodes.of(change).stream().findFirst().map(inodes::find).orElse(null);
-    }
-    Entry entry = changedNames.get(0).entryIn(inodes);
-    return entry == null ? null : inodes.of(entry);
+  private @Nullable Inode fileOf(Operation operation) {
+    Description change = Description.of(operation);
+    return change.names().isEmpty()
+        ? change.inodes().stream().findFirst().map(inodes::find).orElse(null)
+        : inodes.behind(change.names().get(0));
   }
 
   /** Whether the host may have written the file later. */
@@ -143,11 +143,11 @@ final class SalvageCommand {
 
   /** Takes away the name that the change would have taken, if any. */
   private boolean moveAside(Inode file, Command change, Salvage salvage, Stamp now) {
-    List<Footprint.ChangedName> changedNames = Footprint.names(change.getOperation());
+    List<ChangedName> changedNames = Description.of(change.getOperation()).names();
     if (changedNames.isEmpty()) {
       return false;
     }
-    Footprint.ChangedName old = changedNames.get(0);
+    ChangedName old = changedNames.get(0);
     Rename.Builder rename =
         Rename.newBuilder()
             .setOldParent(old.directory())

@@ -35,11 +35,12 @@ import org.jspecify.annotations.Nullable;
 final class Sessions {
   private final Inodes inodes;
   private final Nodes nodes;
-  private final LockCommands locks;
+  private final LegacyLockCommands locks;
   private final ExportCommands exports;
   private final Seals seals;
 
-  Sessions(Inodes inodes, Nodes nodes, LockCommands locks, ExportCommands exports, Seals seals) {
+  Sessions(
+      Inodes inodes, Nodes nodes, LegacyLockCommands locks, ExportCommands exports, Seals seals) {
     this.seals = seals;
     this.exports = exports;
     this.inodes = inodes;
@@ -240,7 +241,7 @@ final class Sessions {
   }
 
   Reply takeBack(LockRight returned) {
-    returned.getHeldList().forEach(LockCommands::check);
+    returned.getHeldList().forEach(LegacyLockCommands::check);
     LockRight right = inodes.lockRights().find(returned.getInode());
     if (right != null
         && right.getNode() == returned.getNode()

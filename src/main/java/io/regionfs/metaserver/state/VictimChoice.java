@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.Description;
 import io.regionfs.metaserver.state.EvictionIndex.File;
 import io.regionfs.metaserver.state.EvictionIndex.Tree;
 import io.regionfs.metaserver.state.Quota.Use;
@@ -213,7 +214,7 @@ public final class VictimChoice {
   }
 
   private Need need(Quota quota, Use least, Use most, Operation operation) {
-    List<Long> spared = new ArrayList<>(NamedInodes.of(operation));
+    List<Long> spared = new ArrayList<>(Description.of(operation).inodes());
     spared.add(QuotaDemand.of(inodes, operation).inode());
     return new Need(
         tree -> overlaps(tree, quota),

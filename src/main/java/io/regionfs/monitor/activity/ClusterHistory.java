@@ -16,7 +16,9 @@ import java.util.Set;
  * it is complete as soon as the node has been asked. Safe for use by many threads.
  */
 public final class ClusterHistory {
-  private static final long HOUR = Duration.ofHours(1).toMillis();
+  public static final Duration SPAN = Duration.ofHours(1);
+
+  private static final long HOUR = SPAN.toMillis();
 
   /** Nodes make a sample every 10 s. The same one seems to move by less than this. */
   private static final long SAME = Duration.ofSeconds(5).toMillis();

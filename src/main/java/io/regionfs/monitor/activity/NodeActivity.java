@@ -41,6 +41,12 @@ import org.slf4j.LoggerFactory;
 
 /** Knows what this node does, and tells others. One thread counts and answers. */
 public final class NodeActivity implements RpcHandler, AutoCloseable {
+  /**
+   * Begins the names of the files with which {@code up} tests a new mount. No user has made them
+   * hot.
+   */
+  public static final String PROBE_PREFIX = ".regionfs-up-";
+
   private static final Logger LOG = LoggerFactory.getLogger(NodeActivity.class);
   private static final int MOST_FILES = 100;
   private static final int PERIOD_SECONDS = 5;
@@ -171,7 +177,11 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   }
 
   private List<FileUse> busiest(int most) {
-    return activity.files().busiest(most).stream().map(this::use).toList();
+    return activity.files().busiest(Integer.MAX_VALUE).stream()
+        .map(this::use)
+        .filter(file -> !file.getPath().toStringUtf8().startsWith("/" + PROBE_PREFIX))
+        .limit(most)
+        .toList();
   }
 
   private FileUse use(BusyFiles.Use file) {

@@ -61,10 +61,6 @@ public record CheckpointHeader(
     return new CheckpointHeader(id, node, owner, cluster, 0, 0, 0);
   }
 
-  public boolean isFinished() {
-    return fileBytes != 0;
-  }
-
   CheckpointHeader finished(long allBytes, long allFiles, long allMemory) {
     return new CheckpointHeader(id, node, owner, cluster, allBytes, allFiles, allMemory);
   }

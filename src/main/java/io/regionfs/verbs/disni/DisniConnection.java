@@ -77,6 +77,12 @@ final class DisniConnection implements Connection {
   private volatile @Nullable String failure;
 
   /**
+   * Why the connection has to end, as the keeper thread has learned from an event. The thread that
+   * leads ends it, after the queued completions: these tell what has become of each batch.
+   */
+  private volatile @Nullable String ending;
+
+  /**
    * Whether a heartbeat is due. On a busy connection the keeper thread gets neither the post lock
    * nor room, so the next batch takes the heartbeat along.
    */
@@ -298,6 +304,10 @@ final class DisniConnection implements Connection {
   private void lead(DisniBatch mine) throws InterruptedException {
     while (mine.state == DisniBatch.IN_FLIGHT) {
       try {
+        if (ending != null) {
+          handleQueued();
+          continue;
+        }
         if (handle(completions.peek()) > 0) {
           continue;
         }
@@ -334,6 +344,17 @@ final class DisniConnection implements Connection {
   private void checkDeadline(DisniBatch mine) {
     if (mine.deadline.hasPassed()) {
       stop(mine, Reason.TIMED_OUT, "no completion within the deadline");
+    }
+  }
+
+  /** Empties the completion queue, and then ends the connection if it is {@link #ending}. */
+  private void handleQueued() throws IOException {
+    String cause = ending; // read first: completions precede their event
+    while (handle(completions.poll()) > 0) {
+      LOG.trace("Completions from {}", peer);
+    }
+    if (cause != null) {
+      stop(null, Reason.DISCONNECTED, cause);
     }
   }
 
@@ -415,12 +436,17 @@ final class DisniConnection implements Connection {
       if (stuck != null && isOverdue(postingSequence)) {
         stop(stuck, Reason.TIMED_OUT, "the device did not take a batch within its deadline");
       }
-      endIfFailed();
-      if (!closing.get() && peerHasLeft()) {
-        stop(null, Reason.DISCONNECTED, "the peer has closed the connection");
+      if (closing.get()) {
+        return;
       }
-      if (!closing.get()) {
+      endIfFailed();
+      if (peerHasLeft()) {
+        ending = "the peer has closed the connection";
+      }
+      if (ending == null) {
         beat();
+      } else {
+        takeCompletions(heartbeat.batch());
       }
     } finally {
       leave();
@@ -436,14 +462,14 @@ final class DisniConnection implements Connection {
   }
 
   /**
-   * Ends the connection if the device had reported a failure before the previous check. The delay
-   * lets a failed completion arrive first, which states the reason more exactly than the device's
-   * event.
+   * Has the connection end if the device had reported a failure before the previous check. The
+   * delay lets a failed completion arrive first, which states the reason more exactly than the
+   * device's event.
    */
   private void endIfFailed() {
     String event = failure;
     if (event != null && failureSeen) {
-      stop(null, Reason.DISCONNECTED, "the device reports " + event);
+      ending = "the device reports " + event;
     }
     failureSeen = event != null;
   }
@@ -488,9 +514,7 @@ final class DisniConnection implements Connection {
   private void takeCompletions(DisniBatch mine) {
     if (led.compareAndSet(false, true)) {
       try {
-        while (handle(completions.poll()) > 0) {
-          LOG.trace("Completions from {}", peer);
-        }
+        handleQueued();
       } catch (IOException e) {
         stop(mine, Reason.DISCONNECTED, "the completion queue failed: " + e.getMessage());
       } finally {

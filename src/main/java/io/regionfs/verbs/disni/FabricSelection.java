@@ -78,7 +78,7 @@ public record FabricSelection(
       InetAddress at = address == null ? InetAddress.getLoopbackAddress() : address;
       chosen =
           request.wish() == FabricRequest.Wish.SOFT
-              ? soft(options, at, "as asked")
+              ? soft(options, at, "over TCP")
               : automatic(at, request, options);
     }
     chosen = chosen.with(request.lanes());

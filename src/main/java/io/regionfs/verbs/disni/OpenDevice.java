@@ -84,7 +84,7 @@ record OpenDevice(
   /** Whether the device address of memory can differ from the address in this process. */
   boolean takesAddresses() throws IOException {
     return nativeDevice == null
-        ? SoftDevice.takesAddresses(context)
+        ? SoftDevice.of(context).takesAddresses()
         : NativeVerbs.takesAddresses(nativeDevice.context());
   }
 
@@ -92,8 +92,8 @@ record OpenDevice(
     return new DeviceLimits(
         "soft",
         0,
-        SoftDevice.isIwarp(context) ? DeviceLimits.IWARP : "TCP",
-        SoftDevice.atomicsOf(context),
+        SoftDevice.of(context).transport(),
+        SoftDevice.of(context).atomics(),
         Integer.MAX_VALUE,
         Fabric.MAX_REGISTRATION_BYTES,
         QueuePairs.MOST_REQUESTS,

@@ -8,30 +8,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The registered memory of a device, by key. {@link MemoryKeys} never gives a key twice, so a peer
- * cannot use a key that it has learned for later memory. Some NICs do reuse keys; {@link
- * SoftFaults} can ask for that. Look-ups take no lock and allocate no objects; changes are
- * synchronized.
+ * cannot use a key that it has learned for later memory. Look-ups take no lock and allocate no
+ * objects; changes are synchronized.
  */
-final class MemoryTable {
+class MemoryTable {
   /** An entry in the linked list of a bucket. Entries are copied, never changed. */
   private record Node(SoftMemoryRegion region, @Nullable Node next) {}
 
   @GuardedBy("this")
   private final MemoryKeys keys = new MemoryKeys(new SecureRandom());
 
-  private final SoftFaults faults;
-
-  /** The key that was freed last; 0 if it has been given again. */
-  @GuardedBy("this")
-  private int lastFreed;
-
   private volatile AtomicReferenceArray<@Nullable Node> buckets = new AtomicReferenceArray<>(1024);
   private volatile int size;
   private final AtomicLong bytes = new AtomicLong();
-
-  MemoryTable(SoftFaults faults) {
-    this.faults = faults;
-  }
 
   /** The memory with this key, or null. */
   @Nullable SoftMemoryRegion find(int key) {
@@ -50,8 +39,7 @@ final class MemoryTable {
    */
   @GuardedBy("this")
   int freeKey() {
-    int key = faults.reusingKeys() ? lastFreed : 0;
-    lastFreed = 0;
+    int key = 0;
     while (key == 0 || find(key) != null) {
       key = keys.next();
     }
@@ -87,7 +75,6 @@ final class MemoryTable {
     Node kept = null;
     for (Node n = table.get(bucket); n != null; n = n.next) {
       if (n.region == region) {
-        lastFreed = region.key();
         size--;
         bytes.addAndGet(-region.getLength());
       } else {

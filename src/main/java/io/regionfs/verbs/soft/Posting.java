@@ -47,10 +47,7 @@ final class Posting {
     maxInline = caps.getMax_inline_data();
     sendSlots = caps.getMax_send_wr();
     this.allSignalled = allSignalled;
-    readTarget =
-        domain.device().options().iwarp()
-            ? IbvMr.IBV_ACCESS_LOCAL_WRITE | IbvMr.IBV_ACCESS_REMOTE_WRITE
-            : IbvMr.IBV_ACCESS_LOCAL_WRITE;
+    readTarget = domain.device().readTargetAccess();
   }
 
   static int completionOpcode(Request request) {

@@ -2,7 +2,6 @@ package io.regionfs.verbs.soft;
 
 import com.ibm.disni.verbs.IbvMr;
 import io.regionfs.posix.MappedMemory;
-import io.regionfs.posix.Memory;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.soft.SoftReceiveQueue.Receive;
 import org.jspecify.annotations.Nullable;
@@ -112,8 +111,7 @@ final class Responder {
 
   private @Nullable Segments atomic(long header) {
     long address = Wire.address(header);
-    Atomics scope = pair.device().options().atomics();
-    if (scope == Atomics.NONE || (address & 7) != 0 || Wire.length(header) != 8) {
+    if (pair.device().atomics() == Atomics.NONE || (address & 7) != 0 || Wire.length(header) != 8) {
       replies.refuse(WcStatus.REM_INV_REQ_ERR);
       return null;
     }
@@ -132,10 +130,7 @@ final class Responder {
         replies.refuse(WcStatus.REM_OP_ERR);
         return null;
       }
-      old =
-          scope == Atomics.DEVICE
-              ? pair.device().atomically(header, address)
-              : carryOut(header, address);
+      old = pair.device().atomically(header, address);
       MappedMemory.raisePendingFault();
     } catch (InternalError pageIsMissing) {
       replies.refuse(WcStatus.REM_OP_ERR);
@@ -145,14 +140,6 @@ final class Responder {
     }
     replies.answerAtomic(old);
     return null;
-  }
-
-  private static long carryOut(long header, long address) {
-    long operand = Wire.operand(header);
-    if (Wire.type(header) == Wire.FETCH_AND_ADD) {
-      return Memory.getAndAddLong(address, operand);
-    }
-    return Memory.compareAndExchangeLong(address, operand, Wire.swap(header));
   }
 
   private @Nullable SoftMemoryRegion find(long header, int bytes, int access) {

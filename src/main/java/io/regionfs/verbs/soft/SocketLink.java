@@ -47,7 +47,6 @@ final class SocketLink {
   private final ByteStream stream;
   private final int socket;
   private final int epoll;
-  private final SoftFaults faults;
   private final ReentrantLock receiving = new ReentrantLock();
   private final Receiver receiver;
   private final long event = Memory.allocate(16);
@@ -71,7 +70,6 @@ final class SocketLink {
     this.pair = pair;
     this.stream = stream;
     socket = stream.socket();
-    faults = pair.device().options().faults();
     TcpSocket.tune(socket, (int) pair.device().options().peerTimeout().toMillis());
     epoll = TcpSocket.check(C.epoll_create1(LibC.O_CLOEXEC), "epoll_create1");
     receiver = new Receiver(pair);
@@ -107,11 +105,10 @@ final class SocketLink {
   }
 
   int descriptor() {
-    return faults.blackhole() ? -1 : socket;
+    return socket;
   }
 
   private void run(Beginning beginning) {
-    faults.add(this);
     try {
       if (beginning.succeeds()) {
         watch();
@@ -123,7 +120,6 @@ final class SocketLink {
     } catch (IOException | RuntimeException | Error e) {
       LOG.error("connection of queue pair {} failed", pair.number(), e);
     } finally {
-      faults.remove(this);
       pair.lost(ECONNRESET);
       finish();
     }
@@ -238,18 +234,11 @@ final class SocketLink {
       if (C.epoll_wait(epoll, event, 1, -1) <= 0) {
         continue;
       }
-      if (faults.blackhole()) {
-        LockSupport.parkNanos(1_000_000);
-        continue;
-      }
       int happened = Memory.getInt(event);
       if ((happened & LibC.EPOLLOUT) != 0) {
         pair.flush();
       }
       if ((happened & ~LibC.EPOLLOUT) != 0) {
-        if (faults.delayNanos() > 0) {
-          LockSupport.parkNanos(faults.delayNanos());
-        }
         served = progress();
         if (!served) {
           LockSupport.parkNanos(1);
@@ -266,8 +255,7 @@ final class SocketLink {
     return driven
         || pair.isReadWhenPolled()
         || pair.isOutputBlocked()
-        || receiver.frameBytes() > MOST_POLLED_BYTES
-        || faults.delaysOrStops();
+        || receiver.frameBytes() > MOST_POLLED_BYTES;
   }
 
   /** Returns whether bytes were read, or the link's thread must stop polling. */
@@ -288,7 +276,7 @@ final class SocketLink {
       return false;
     }
     try {
-      if (!ended && !faults.blackhole()) {
+      if (!ended) {
         ended = !receiver.progress(stream);
       }
     } finally {
@@ -313,11 +301,7 @@ final class SocketLink {
   }
 
   private boolean becomeReader() {
-    if (!ready
-        || ended
-        || faults.delaysOrStops()
-        || receiving.isHeldByCurrentThread()
-        || !receiving.tryLock()) {
+    if (!ready || ended || receiving.isHeldByCurrentThread() || !receiving.tryLock()) {
       return false;
     }
     if (ended) {
@@ -341,9 +325,6 @@ final class SocketLink {
 
   /** As {@link #progressDriven}, but returns whether there was anything, even the end. */
   boolean lookDriven() {
-    if (faults.delaysOrStops()) {
-      return false;
-    }
     long before = receiver.reads();
     return !progressDriven() || receiver.reads() != before;
   }
@@ -376,9 +357,6 @@ final class SocketLink {
     if (pair.isOutputBlocked()) {
       wanted |= LibC.EPOLLOUT;
     }
-    if (faults.blackhole()) {
-      wanted = 0;
-    }
     if (wanted != armed) {
       armed = wanted;
       Memory.putInt(armEvent, wanted);
@@ -392,11 +370,6 @@ final class SocketLink {
       return LibC.EPOLLRDHUP;
     }
     return driven ? 0 : LibC.EPOLLIN;
-  }
-
-  void faultsChanged() {
-    arm();
-    pair.flush();
   }
 
   /** Ends the output. The peer notices this when it has read everything. */

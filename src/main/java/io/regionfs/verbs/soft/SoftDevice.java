@@ -5,6 +5,7 @@ import com.ibm.disni.verbs.IbvContext;
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.IbvPd;
 import com.ibm.disni.verbs.RdmaProvider;
+import io.regionfs.posix.Memory;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.verbs.Atomics;
 import java.io.IOException;
@@ -18,9 +19,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A software RDMA device. Once it is installed, DiSNI and everything above it use it like any other
- * device.
+ * device. It is not final, so that tests can imitate cards.
  */
-public final class SoftDevice {
+public class SoftDevice {
   /**
    * An access flag of this device: the memory is mapped from a file, and its pages can be sent
    * without a copy.
@@ -39,11 +40,10 @@ public final class SoftDevice {
   private @Nullable SoftContext context;
 
   private final ScheduledExecutorService timer;
-  private final SteppedAtomics atomics = new SteppedAtomics();
 
-  SoftDevice(SoftDeviceOptions options) {
+  SoftDevice(SoftDeviceOptions options, MemoryTable memory) {
     this.options = options;
-    memory = new MemoryTable(options.faults());
+    this.memory = memory;
     if (ByteOrder.nativeOrder() != ByteOrder.LITTLE_ENDIAN) {
       throw new IllegalStateException("soft verbs run on little-endian machines only");
     }
@@ -79,7 +79,7 @@ public final class SoftDevice {
       } catch (IllegalAccessException e) {
         throw new IllegalStateException("this DiSNI takes no classes of ours", e);
       }
-      SoftProvider provider = new SoftProvider(new SoftDevice(options));
+      SoftProvider provider = new SoftProvider(new SoftDevice(options, new MemoryTable()));
       ProviderSeat.take(provider);
       return provider.device();
     }
@@ -109,25 +109,30 @@ public final class SoftDevice {
     return opened;
   }
 
-  /**
-   * With which other accesses the atomics of an opened device are atomic. {@link Atomics#NONE} if
-   * it is no software device.
-   */
-  public static Atomics atomicsOf(IbvContext opened) {
-    return opened instanceof SoftContext soft ? soft.device().options().atomics() : Atomics.NONE;
+  /** The device of a context, which must be that of a software device. */
+  public static SoftDevice of(IbvContext opened) {
+    return ((SoftContext) opened).device();
+  }
+
+  public String transport() {
+    return "TCP";
+  }
+
+  public Atomics atomics() {
+    return Atomics.GLOBAL;
   }
 
   /**
    * Whether {@link #register} can give memory a device address that differs from its address in
    * this process.
    */
-  public static boolean takesAddresses(IbvContext opened) {
-    return opened instanceof SoftContext soft && !soft.device().options().iwarp();
+  public boolean takesAddresses() {
+    return true;
   }
 
-  /** Whether an opened device is a software device that behaves like iWARP. */
-  public static boolean isIwarp(IbvContext opened) {
-    return opened instanceof SoftContext soft && soft.device().options().iwarp();
+  /** What the memory must allow into which a READ goes. */
+  int readTargetAccess() {
+    return IbvMr.IBV_ACCESS_LOCAL_WRITE;
   }
 
   /**
@@ -144,12 +149,12 @@ public final class SoftDevice {
     return Objects.requireNonNull(made.execute().getMr());
   }
 
-  /**
-   * Carries out an operation that is atomic only with the atomics of this device. Returns the old
-   * value.
-   */
+  /** Carries out an atomic operation. Returns the old value. */
   long atomically(long header, long address) {
-    return atomics.carryOut(header, address);
+    long operand = Wire.operand(header);
+    return Wire.type(header) == Wire.FETCH_AND_ADD
+        ? Memory.getAndAddLong(address, operand)
+        : Memory.compareAndExchangeLong(address, operand, Wire.swap(header));
   }
 
   MemoryTable memory() {

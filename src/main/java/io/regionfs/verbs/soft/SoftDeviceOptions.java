@@ -1,7 +1,6 @@
 package io.regionfs.verbs.soft;
 
 import io.regionfs.auth.tls.Encryption;
-import io.regionfs.verbs.Atomics;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -16,12 +15,6 @@ import org.jspecify.annotations.Nullable;
  * @param handshakeTimeout how long a connecting peer may take to send its request, and a listening
  *     one to accept
  * @param peerTimeout how long sent data may stay unacknowledged before the connection ends
- * @param atomics with which other accesses the device's atomics are atomic. NONE: it refuses
- *     atomics. DEVICE: it reads, compares and stores in separate steps, under a lock that only this
- *     device uses
- * @param iwarp whether to behave like soft-iWARP: the target of a READ must allow peers to write,
- *     and memory has only the process's address
- * @param faults failures to inject
  * @param encryption encrypts all connections; null: none is
  */
 public record SoftDeviceOptions(
@@ -32,9 +25,6 @@ public record SoftDeviceOptions(
     int readDepth,
     Duration handshakeTimeout,
     Duration peerTimeout,
-    Atomics atomics,
-    boolean iwarp,
-    SoftFaults faults,
     @Nullable Encryption encryption) {
   public SoftDeviceOptions {
     atLeastOne(maxWorkRequests, "maxWorkRequests");
@@ -55,78 +45,7 @@ public record SoftDeviceOptions(
 
   public static SoftDeviceOptions defaults() {
     return new SoftDeviceOptions(
-        16384,
-        16,
-        512,
-        1 << 20,
-        16,
-        Duration.ofSeconds(5),
-        Duration.ofSeconds(10),
-        Atomics.GLOBAL,
-        false,
-        new SoftFaults(),
-        null);
-  }
-
-  public SoftDeviceOptions withFaults(SoftFaults value) {
-    return new SoftDeviceOptions(
-        maxWorkRequests,
-        maxSegments,
-        maxInlineBytes,
-        maxCompletions,
-        readDepth,
-        handshakeTimeout,
-        peerTimeout,
-        atomics,
-        iwarp,
-        value,
-        encryption);
-  }
-
-  public SoftDeviceOptions withAtomics(Atomics value) {
-    return new SoftDeviceOptions(
-        maxWorkRequests,
-        maxSegments,
-        maxInlineBytes,
-        maxCompletions,
-        readDepth,
-        handshakeTimeout,
-        peerTimeout,
-        value,
-        iwarp,
-        faults,
-        encryption);
-  }
-
-  /** Behaves like iWARP, which has no atomics either. */
-  public SoftDeviceOptions asIwarp() {
-    return new SoftDeviceOptions(
-        maxWorkRequests,
-        maxSegments,
-        maxInlineBytes,
-        maxCompletions,
-        readDepth,
-        handshakeTimeout,
-        peerTimeout,
-        Atomics.NONE,
-        true,
-        faults,
-        encryption);
-  }
-
-  public SoftDeviceOptions withTimeouts(Duration handshake, Duration peer) {
-    return new SoftDeviceOptions(
-        maxWorkRequests,
-        maxSegments,
-        maxInlineBytes,
-        maxCompletions,
-        readDepth,
-        handshake,
-        peer,
-        atomics,
-        iwarp,
-        faults,
-        encryption);
+        16384, 16, 512, 1 << 20, 16, Duration.ofSeconds(5), Duration.ofSeconds(10), null);
   }
 
   /** Encrypts all connections; null: none. */
@@ -139,9 +58,6 @@ public record SoftDeviceOptions(
         readDepth,
         handshakeTimeout,
         peerTimeout,
-        atomics,
-        iwarp,
-        faults,
         value);
   }
 }

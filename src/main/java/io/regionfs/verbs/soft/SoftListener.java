@@ -118,10 +118,6 @@ final class SoftListener {
   private void acceptAll() {
     for (int fd = TcpSocket.accept(socket); fd >= 0; fd = TcpSocket.accept(socket)) {
       SoftDeviceOptions options = id.device().options();
-      if (options.faults().refusing()) {
-        TcpSocket.reset(fd);
-        continue;
-      }
       if (strangers.size() >= MAX_PENDING) {
         hangUp(strangers.keySet().iterator().next());
       }

@@ -452,13 +452,6 @@ final class SoftQueuePair extends IbvQP implements Doorbell, PolledQueuePair {
     fail(WcStatus.RETRY_EXC_ERR, false);
   }
 
-  void cut() {
-    SocketLink current = link;
-    if (current != null) {
-      current.cut();
-    }
-  }
-
   /**
    * Ends the connection. The oldest request completes with this status, all other requests and
    * receives as flushed.

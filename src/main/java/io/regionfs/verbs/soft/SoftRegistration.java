@@ -69,11 +69,11 @@ final class SoftRegistration extends SVCRegMr {
       throw new IOException("remote write and atomics need local write");
     }
     requireMapped();
-    long known = domain.device().options().iwarp() ? address : deviceAddress;
     MemoryTable table = domain.device().memory();
     synchronized (table) {
       SoftMemoryRegion made =
-          new SoftMemoryRegion(domain, address, known, length, access, table.freeKey(), pin);
+          new SoftMemoryRegion(
+              domain, address, deviceAddress, length, access, table.freeKey(), pin);
       table.add(made);
       region = made;
     }

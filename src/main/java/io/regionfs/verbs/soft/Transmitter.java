@@ -144,7 +144,7 @@ final class Transmitter {
   }
 
   private void sendAll(ByteStream stream, boolean releases) {
-    if (sending || pair.device().options().faults().blackhole()) {
+    if (sending) {
       return;
     }
     while (pair.mayTransmit()) {
@@ -174,10 +174,6 @@ final class Transmitter {
         }
       } else {
         advance(bytes);
-        if (pair.device().options().faults().cutsAfter(bytes)) {
-          pair.cut();
-          return;
-        }
       }
     }
   }

@@ -52,7 +52,10 @@ function showTroubles(troubles) {
     const what = add(box, 'p');
     if (trouble.host) add(what, 'b', '', `${trouble.host} `);
     addSentence(what, trouble.text);
-    addSentence(add(box, 'p'), `What to do: ${trouble.cure}`);
+    const remedies = trouble.remedies?.length ? trouble.remedies : [{ text: trouble.cure }];
+    remedies.forEach(({ text, command }, i) => {
+      addSentence(add(box, 'p'), `${i ? '' : 'What to do: '}${text}${command ? `, run: ${command}` : ''}`);
+    });
   });
 }
 

@@ -14,6 +14,7 @@ import java.util.List;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult.HandshakeStatus;
 import javax.net.ssl.SSLException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class EncryptionTest {
@@ -99,6 +100,7 @@ class EncryptionTest {
   }
 
   @Test
+  @Tag("slow")
   void aSecretIsReplacedInThreeSteps() throws IOException {
     String old = Files.readString(Secrets.file());
     String next = Files.readString(Secrets.file());

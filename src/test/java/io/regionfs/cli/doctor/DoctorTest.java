@@ -3,11 +3,16 @@ package io.regionfs.cli.doctor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.cli.doctor.Finding.Verdict;
+import io.regionfs.posix.HostFeatures;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class DoctorTest {
   @TempDir private Path directory = Path.of("");
@@ -23,6 +28,31 @@ class DoctorTest {
     assertThat(findings)
         .filteredOn(finding -> finding.verdict() == Verdict.FAIL)
         .allSatisfy(finding -> assertThat(finding.advice()).isNotEmpty());
+  }
+
+  private List<Finding> onLinux(String release, String without) throws IOException {
+    Path settings = Files.createDirectories(directory.resolve("proc/sys/kernel"));
+    Files.writeString(settings.resolve("osrelease"), release);
+    return new KernelChecks(
+            new ExaminedMachine(directory, 1000, false, Map.of(HostFeatures.WITHOUT, without)))
+        .examine();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "5.15.0, '', expire-only, boot Linux 6.5 or later",
+    "6.8.0, '', passthrough, 'boot Linux 6.9 or later, and mount as root'",
+    "7.3.0, '', passthrough, mount as root",
+    "7.3.0, after-5.15, direct-mmap, unset REGIONFS_WITHOUT",
+    "4.18.0, '', not supported, boot Linux 5.10 or later",
+    "7.3.0, nonsense, nonsense, correct or unset it"
+  })
+  void whatIsMissingComesWithItsCure(String release, String without, String found, String cure)
+      throws IOException {
+    assertThat(onLinux(release, without))
+        .filteredOn(finding -> finding.found().contains(found))
+        .extracting(Finding::advice)
+        .containsExactly(cure);
   }
 
   /** As in a container without CAP_SYS_ADMIN. */

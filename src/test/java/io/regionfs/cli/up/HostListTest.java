@@ -81,6 +81,31 @@ class HostListTest {
         .containsExactly("a", "b");
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "port=2222",
+        "Port = 2222",
+        "ansible_port=2222",
+        "ansible_host=10.0.0.1",
+        "ansible_ssh_host=c",
+        "hostname=c",
+        "ansible_ssh_private_key_file=k",
+        "ansible_ssh_common_args=-Jc"
+      })
+  void aSettingThatChangesTheLoginIsNotDropped(String setting) {
+    assertThatIllegalArgumentException()
+        .isThrownBy(
+            () -> HostList.ofFile(("a\nb slots=2 " + setting).getBytes(StandardCharsets.UTF_8)))
+        .withMessageContainingAll("line 2", setting, "--ssh-config");
+  }
+
+  @Test
+  void theUserOfAnInventoryAndTheUsualPortAreTaken() {
+    assertThat(HostList.parse("a ansible_user=bob rack=3 port=22,b port=22,c"))
+        .containsExactly("bob@a", "b", "c");
+  }
+
   @Test
   void usersRangesAndAddressesSurviveTheirSlotCounts() {
     assertThat(

@@ -17,7 +17,9 @@ import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.LockKind;
+import io.regionfs.proto.LockMark;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
@@ -44,6 +46,7 @@ class StoredStateTest {
 
   private static final long FINGERPRINT_OF_0_3_0 = 0x20bf0906ea6fcaf2L;
   private static final long FINGERPRINT_OF_0_4_0 = 0xe18e87e7a52ab0deL;
+  private static final long FINGERPRINT_OF_0_5_0 = 0xeed35f1c3d799feL;
 
   private static final long EXPORTED = 35;
   private static final long UNLINKED = 36;
@@ -109,6 +112,23 @@ class StoredStateTest {
           assertThat(state.isGone(4)).isFalse();
           assertThat(state.inodes().delegations().holder(6)).isEqualTo(1);
           assertThat(state.locks().of(6)).hasSize(1);
+        });
+  }
+
+  @Test
+  void theFifthReleaseKeepsItsLockMarksAndReservedTrees() throws Exception {
+    Query blocked = Query.newBuilder().setBlockedPaths(Ping.getDefaultInstance()).build();
+    openBoth(
+        StoredState.RELEASE_0_5_0,
+        state -> {
+          assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_5_0);
+          assertThat(state.inodes().lockMarks().of(2)).map(LockMark::getNode).containsExactly(1, 2);
+          assertThat(state.inodes().lockMarks().of(3)).map(LockMark::getNode).containsExactly(2);
+          assertThat(state.isGone(4)).isFalse();
+          assertThat(state.inodes().delegations().holder(5)).isEqualTo(1);
+          assertThat(state.query(blocked).getBlockedPaths().getPathsList())
+              .map(tree -> tree.getHost() + ":" + tree.getPath().toStringUtf8())
+              .containsExactly("host-3:/private");
         });
   }
 

@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.fuse.FakeChannel;
 import io.regionfs.fuse.LeasedHost;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Caller;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.posix.HostFeatures;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -22,11 +25,12 @@ public class KernelCachesTest {
   private static final long LEASE = 5 * SECOND;
   private static final int INVAL_INODE = 2;
   private static final int INVAL_ENTRY = 3;
-  private static final int EINVAL = 22;
   private static final InodeId INODE = new InodeId(7);
 
   private final FakeChannel channel = new FakeChannel();
   private final LeasedHost host = new LeasedHost.Shared().newHost();
+  private final Attributes file =
+      host.fileSystem().makeFile(InodeId.ROOT, Name.of("f"), 0644, new Caller(0, 0, 0));
 
   /** Begins shortly before it overflows, as System.nanoTime may. */
   private final AtomicLong now = new AtomicLong(Long.MAX_VALUE - 3 * SECOND);
@@ -56,7 +60,7 @@ public class KernelCachesTest {
   }
 
   private long names(long mark) {
-    NameGrant grant = caches.keepName(INODE, Name.of("f"), new InodeId(9), false, mark);
+    NameGrant grant = caches.keepName(INODE, Name.of("f"), file, false, mark, 0);
     grant.sent();
     return grant.nanos();
   }
@@ -79,7 +83,7 @@ public class KernelCachesTest {
     host.listener().forget(INODE);
     host.listener().onAcquired(INODE);
     assertThat(names()).as("one is still suspect").isZero();
-    caches.checkNames(INODE, () -> false);
+    caches.checkNames(INODE, 0);
     assertThat(names()).isPositive();
   }
 
@@ -151,7 +155,7 @@ public class KernelCachesTest {
     assertThat(names()).isPositive();
     for (int i = 0; i < 10; i++) {
       host.listener().forget(INODE);
-      caches.checkNames(INODE, () -> false);
+      caches.checkNames(INODE, 0);
       assertThat(names()).isZero();
       now.addAndGet(SECOND / 2);
     }
@@ -162,10 +166,9 @@ public class KernelCachesTest {
   }
 
   @Test
-  void aKernelThatCannotForgetNamesKeepsNone() {
-    channel.refusal = EINVAL;
+  void aKernelThatCannotForgetNamesKeepsNoneOfFiles() {
+    caches.use(HostFeatures.ALL.without("expire-only"));
     begin();
-    channel.refusal = 0;
     assertThat(names()).isZero();
     assertThat(attributes()).isPositive();
     host.listener().forget(INODE);

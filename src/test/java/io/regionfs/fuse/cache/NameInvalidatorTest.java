@@ -1,16 +1,14 @@
 package io.regionfs.fuse.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.FakeChannel;
 import io.regionfs.fuse.LeasedHost;
 import io.regionfs.model.Caller;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.posix.HostFeatures;
 import io.regionfs.testing.Polling;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -18,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -55,7 +54,9 @@ class NameInvalidatorTest {
   }
 
   private NameGrant give(String name, boolean renewed) {
-    NameGrant grant = caches.keepName(ROOT, Name.of(name), inode(name), renewed, caches.mark(ROOT));
+    NameGrant grant =
+        caches.keepName(
+            ROOT, Name.of(name), other.lookup(ROOT, Name.of(name)), renewed, caches.mark(ROOT), 0);
     assertThat(grant.nanos()).isPositive();
     return grant;
   }
@@ -74,7 +75,7 @@ class NameInvalidatorTest {
   }
 
   private List<String> walk(InodeId directory) {
-    caches.checkNames(directory, () -> true);
+    caches.checkNames(directory, 0);
     return finishedNotices();
   }
 
@@ -90,8 +91,8 @@ class NameInvalidatorTest {
 
   @Test
   void theNextWalkAndNotTheRecallExpiresTheNamesOfOneDirectory() {
-    InodeId inner = other.makeFile(inode("a"), Name.of("f"), 0644, CALLER).inode();
-    caches.keepName(inode("a"), Name.of("f"), inner, false, caches.mark(inode("a"))).sent();
+    var inner = other.makeFile(inode("a"), Name.of("f"), 0644, CALLER);
+    caches.keepName(inode("a"), Name.of("f"), inner, false, caches.mark(inode("a")), 0).sent();
     give("a", false).sent();
     give("b", false).sent();
     assertThat(walk(ROOT)).isEmpty();
@@ -102,6 +103,32 @@ class NameInvalidatorTest {
     assertThat(attributesAreCached()).isTrue();
     assertThat(walk(ROOT)).isEmpty();
     assertThat(walk(inode("a"))).isEmpty();
+  }
+
+  private List<Name> suspectNamesOf(InodeId inode) {
+    List<Name> found = new ArrayList<>();
+    caches.forEachSuspectName(inode, now.get(), (directory, name) -> found.add(name));
+    return found;
+  }
+
+  /** The program can be in its next call before the answering thread runs again. */
+  @Test
+  void aNameIsAPossibleSourceOfARenameBeforeItsAnswerCountsAsSent() {
+    host.leaseNanos = KernelCaches.LONGEST;
+    give("a", false);
+    now.addAndGet(SECOND / 10);
+    give("b", false).sent();
+    other.rename(ROOT, Name.of("a"), ROOT, Name.of("c"), 0);
+    assertThat(suspectNamesOf(inode("c"))).containsExactly(Name.of("a"));
+  }
+
+  @Test
+  void soIsANameThatHadExpiredAndIsBeingRenewed() {
+    give("a", false).sent();
+    now.addAndGet(host.leaseNanos + 5 * SECOND);
+    give("a", true);
+    other.rename(ROOT, Name.of("a"), ROOT, Name.of("c"), 0);
+    assertThat(suspectNamesOf(inode("c"))).containsExactly(Name.of("a"));
   }
 
   @Test
@@ -141,49 +168,40 @@ class NameInvalidatorTest {
   void aWalkNeedsNoLockIfNoCachedNameHasChanged() {
     give("a", false).sent();
     other.rmdir(ROOT, Name.of("b"));
-    caches.whileLocked(
-        ROOT,
-        () -> {
-          caches.checkNames(ROOT, () -> true);
-          assertThat(notices()).isEmpty();
-          assertThat(attributesAreCached()).isFalse();
-        });
+    caches.onLocked(ROOT);
+    caches.checkNames(ROOT, 0);
+    assertThat(notices()).isEmpty();
+    assertThat(attributesAreCached()).isFalse();
+    caches.onUnlocked(ROOT);
     assertThat(finishedNotices()).as("once the lock is free").containsExactly("expire a");
     assertThat(attributesAreCached()).isTrue();
   }
 
   @Test
-  void aProgramThatMayHoldTheLockStartsAgain() {
+  void aNameThatNothingCanDropIsWaitedFor() {
     give("a", false).sent();
     other.rmdir(ROOT, Name.of("a"));
     channel.duringNotice = unlocked::join;
-    assertThatThrownBy(() -> walk(ROOT))
-        .isInstanceOfSatisfying(
-            FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ESTALE));
-    unlocked.complete(true);
-    caches.checkNames(ROOT, () -> false);
-    assertThat(notices()).containsExactly("expire a");
+
+    var walk = CompletableFuture.runAsync(() -> caches.checkNames(ROOT, 0));
+
+    assertThat(walk)
+        .failsWithin(100, TimeUnit.MILLISECONDS)
+        .withThrowableOfType(TimeoutException.class);
+    now.addAndGet(host.leaseNanos);
+    walk.join();
   }
 
   @Test
-  void aCallThatStartsAgainLeavesNoNameThatCouldStopItOnceMore() {
-    give("a", false).sent();
-    give("b", true).sent();
-    host.listener().forget(ROOT);
-    channel.duringNotice = () -> now.addAndGet(SECOND); // the renewed name settles meanwhile
-    caches.drainNames(ROOT);
-    assertThat(notices()).containsExactly("expire a", "expire b");
-    assertThat(attributesAreCached()).isTrue();
-  }
+  void aKernelThatCannotExpireNamesKeepsDirectoriesBrieflyAndGetsNoNotice() {
+    caches.use(HostFeatures.ALL.without("expire-only"));
+    NameGrant grant = give("a", false);
+    grant.sent();
+    other.rmdir(ROOT, Name.of("b"));
 
-  @Test
-  void aCallThatCannotStartAgainWaitsUntilTheNameExpires() {
-    give("a", false).sent();
-    other.rmdir(ROOT, Name.of("a"));
-    channel.duringNotice = unlocked::join;
-    long given = now.get();
-    caches.checkNames(ROOT, () -> now.addAndGet(SECOND) == given); // false, and time passes
-    assertThat(now.get() - given).isGreaterThanOrEqualTo(host.leaseNanos);
+    assertThat(grant.nanos()).isLessThan(SECOND);
+    assertThat(walk(ROOT)).isEmpty();
+    assertThat(attributesAreCached()).as("walks have to come by").isFalse();
   }
 
   @Test
@@ -210,20 +228,12 @@ class NameInvalidatorTest {
     int kept = 0;
     long mark = caches.mark(ROOT);
     for (int i = 0; i < KernelNames.MOST + 10; i++) {
-      NameGrant grant = caches.keepName(ROOT, Name.of("n" + i), ROOT, false, mark);
+      NameGrant grant = caches.keepName(ROOT, Name.of("n" + i), null, false, mark, 0);
       grant.sent();
       kept += grant.nanos() > 0 ? 1 : 0;
     }
     assertThat(kept).isEqualTo(KernelNames.MOST);
     now.addAndGet(host.leaseNanos);
     give("a", false).sent();
-  }
-
-  @Test
-  void someKernelsCannotDropAbsentNames() {
-    assertThat(List.of("6.16.0", "6.18.65-arch1", "7.2.0-1", "7.10", "8.0.1"))
-        .allMatch(KernelNotifier::canDropAbsentNames);
-    assertThat(List.of("6.19.2", "7.0.0-14-generic", "7.1", ""))
-        .noneMatch(KernelNotifier::canDropAbsentNames);
   }
 }

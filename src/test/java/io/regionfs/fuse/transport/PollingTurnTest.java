@@ -39,7 +39,7 @@ public class PollingTurnTest {
   @Test
   void aHolderThatServesForLongLosesItsTurn() throws Exception {
     turn.take();
-    turn.taken(false);
+    turn.taken(false, 0);
     Thread other = start("other", this::takeAndSay);
     assertThat(next()).isEqualTo("other");
     other.join();
@@ -51,13 +51,13 @@ public class PollingTurnTest {
     turn.sleeps();
     start("other", this::takeAndSay);
     assertThat(events.poll(50, TimeUnit.MILLISECONDS)).isNull();
-    turn.taken(false);
+    turn.taken(false, 0);
     assertThat(next()).isEqualTo("other");
   }
 
   private boolean serve(boolean waited) throws InterruptedException {
     turn.take();
-    boolean keeps = turn.taken(waited);
+    boolean keeps = turn.taken(waited, 0);
     TimeUnit.MILLISECONDS.sleep(1); // too long to be called quick
     return keeps;
   }
@@ -66,6 +66,15 @@ public class PollingTurnTest {
   void aSingleProgramNeedsOneThread() throws Exception {
     for (int i = 0; i < 100; i++) {
       assertThat(serve(false)).isTrue();
+    }
+  }
+
+  @Test
+  void aProgramThatIsFasterThanTheHolderNeedsOneThreadToo() throws Exception {
+    for (int i = 0; i < 100; i++) {
+      turn.take();
+      assertThat(turn.taken(true, i % 4 == 3 ? 0 : 7)).isTrue();
+      TimeUnit.MILLISECONDS.sleep(1);
     }
   }
 

@@ -26,6 +26,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Requests from a fake kernel, some of which block: GETATTR of inode 1 answers, others wait. */
@@ -130,6 +131,7 @@ public class WorkerPoolTest {
   }
 
   @Test
+  @Tag("slow")
   void evenMoreThanTheLimitDoNot() throws Exception {
     DeviceRequestLoop pool = pool(1);
     for (int i = 1; i <= 5; i++) {

@@ -2,6 +2,7 @@ package io.regionfs.metaserver.raft;
 
 import com.alipay.sofa.jraft.Node;
 import com.google.protobuf.ByteString;
+import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.meta.MetadataProtocol;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.metaserver.MetadataService;
@@ -57,7 +58,10 @@ public final class ChangeRate {
               SystemEnvironment.ofProcess(),
               new MetadataOptions("bench", "here", MetadataOptions.DEFAULT_LEASE),
               leading.replica(),
-              leading.log())) {
+              leading.log(),
+              null,
+              null,
+              new CompositeMeterRegistry())) {
         openSessions(meta);
         for (int round = 0; round <= rounds; round++) {
           double bare = rate(time, number -> RawEngine.append(leader, entry));

@@ -1,6 +1,5 @@
 package io.regionfs.metaserver.raft;
 
-import com.google.protobuf.ByteString;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.regionfs.delegation.FakeRegions;
 import io.regionfs.delegation.LocalDirectories;
@@ -12,6 +11,7 @@ import io.regionfs.meta.NewInode;
 import io.regionfs.meta.RecallHandler;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.metaserver.MetadataService;
+import io.regionfs.model.Caller;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -84,18 +84,8 @@ public final class DelegatedChangeRate {
     private InodeId create(InodeId parent, String name, FileType type) {
       return metadata
           .create(
-              new NewInode(
-                  parent,
-                  Name.of(name),
-                  type,
-                  0755,
-                  0,
-                  0,
-                  0,
-                  ByteString.EMPTY,
-                  type == FileType.FILE ? membership.node() : NodeId.NONE,
-                  false,
-                  false))
+              new NewInode(parent, Name.of(name), type, 0755, new Caller(0, 0, 0))
+                  .home(type == FileType.FILE ? membership.node() : NodeId.NONE))
           .inode();
     }
 

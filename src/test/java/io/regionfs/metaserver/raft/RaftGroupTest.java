@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.alipay.sofa.jraft.entity.EnumOutter.ErrorType;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
-import io.regionfs.metaserver.LogFullException;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.log.LogFullException;
+import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.raft.RaftOptions.Role;
 import io.regionfs.metaserver.raft.ReplicaCluster.Member;
 import io.regionfs.proto.ReplicaAddress;
@@ -25,6 +25,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -103,6 +104,7 @@ class RaftGroupTest {
   }
 
   @Test
+  @Tag("slow")
   void aReplicaThatFellBehindGetsASnapshot() throws Exception {
     cluster = ReplicaCluster.start(3, directory);
     cluster.run(createFile(0));
@@ -175,6 +177,7 @@ class RaftGroupTest {
 
   /** A first connection that takes long looks like this to the leader. */
   @Test
+  @Tag("slow")
   void aReplicaThatAnswersLateIsAddedAllTheSame() throws Exception {
     cluster = ReplicaCluster.start(1, directory);
     cluster.run(createFile(1));
@@ -214,6 +217,7 @@ class RaftGroupTest {
   }
 
   @Test
+  @Tag("slow")
   void anotherClusterIsRefused() throws Exception {
     cluster = ReplicaCluster.start(1, directory);
     cluster.run(createFile(1));

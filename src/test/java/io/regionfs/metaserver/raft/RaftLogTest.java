@@ -1,7 +1,7 @@
 package io.regionfs.metaserver.raft;
 
-import io.regionfs.metaserver.ReplicatedLog;
 import io.regionfs.metaserver.ReplicatedLogContract;
+import io.regionfs.metaserver.log.ReplicatedLog;
 import io.regionfs.metaserver.state.Replica;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -4,7 +4,7 @@ import static io.regionfs.metaserver.ReplicatedLogContract.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.metaserver.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.raft.RaftOptions.Role;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.AdministrationReply;

@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -56,6 +57,7 @@ class SecretGroupTest {
   }
 
   @Test
+  @Tag("slow")
   void aReplicaWithoutTheSecretGetsNothing(@TempDir Path directory) throws Exception {
     ClusterSecret secret = Secrets.fresh();
     try (ReplicaCluster cluster =
@@ -84,6 +86,7 @@ class SecretGroupTest {
   }
 
   @Test
+  @Tag("slow")
   void aConnectionThatProvesNothingEnds() throws Exception {
     InetSocketAddress address = ReplicaCluster.freeAddress();
     Endpoint endpoint = new Endpoint(address.getAddress().getHostAddress(), address.getPort());

@@ -22,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -35,6 +36,7 @@ class SnapshotsTest {
   }
 
   @Test
+  @Tag("slow")
   void theSizeOfTheStateBoundsTheLog(@TempDir Path directory) throws Exception {
     try (ReplicaCluster cluster = single(directory)) {
       for (int batch = 0; batch < 10; batch++) {

@@ -4,6 +4,7 @@ import static io.regionfs.metaserver.state.Tree.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.Description;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
 import io.regionfs.proto.Acquire;
@@ -142,7 +143,7 @@ class AcquiredDirectoryTest {
 
   @Test
   void aLargeDirectoryStaysWithTheService() {
-    for (int i = 0; i < DirectoryTree.MOST_INODES - 1; i++) {
+    for (int i = 0; i < LegacyTrees.MOST_INODES - 1; i++) {
       tree.file(top, "x" + i);
     }
     assertThat(acquire(top)).isEqualTo(top);
@@ -232,8 +233,8 @@ class AcquiredDirectoryTest {
 
   private void carryOut(Operation.Builder builder, boolean forwards) {
     Operation operation = builder.build();
-    List<Long> footprint = part.footprint(operation);
-    if (part.knowsAll(footprint) && part.isLocal(operation)) {
+    List<Long> footprint = part.footprint(Description.of(operation));
+    if (part.knowsAll(footprint) && part.isLocal(Description.of(operation))) {
       Command command =
           Command.newBuilder()
               .setOperation(operation)
@@ -243,7 +244,8 @@ class AcquiredDirectoryTest {
       part.apply(command);
       unsent.add(command);
     } else if (forwards) {
-      List<Long> kept = Footprint.directories(operation).stream().filter(part::holds).toList();
+      List<Long> kept =
+          Description.of(operation).directories().stream().filter(part::holds).toList();
       sendAndReturn(footprint.stream().filter(inode -> !kept.contains(inode)).toList());
       Reply reply =
           tree.run(
@@ -264,7 +266,8 @@ class AcquiredDirectoryTest {
 
   /** An inode of the tree; the later ones are deeper. */
   private long any(Random random, Inodes inodes, boolean directory) {
-    List<Long> all = DirectoryTree.whole(inodes, inodes.directory(top)).numbers();
+    List<Long> all =
+        new LegacyTrees(inodes).whole(inodes.directory(top)).stream().map(one -> one.id).toList();
     List<Long> fit = all.stream().filter(id -> !directory || inodes.get(id).isDirectory()).toList();
     return fit.get(random.nextInt(fit.size()));
   }

@@ -9,6 +9,7 @@ import static io.regionfs.proto.EvictReason.EVICT_REASON_LOST;
 import static io.regionfs.proto.EvictReason.EVICT_REASON_ROOM;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.meta.Description;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
@@ -133,8 +134,12 @@ class EvictCommandTest {
           Operation.newBuilder()
               .setRemoveXattr(RemoveXattr.newBuilder().setInode(cache).setName(bytes(name)))
               .build();
-      assertThat(tree.namespace.refusal(Caller.newBuilder().setUid(9).build(), remove)).isNotNull();
-      assertThat(tree.namespace.refusal(Caller.newBuilder().setUid(7).build(), remove)).isNull();
+      assertThat(
+              tree.namespace.refusal(Caller.newBuilder().setUid(9).build(), Description.of(remove)))
+          .isNotNull();
+      assertThat(
+              tree.namespace.refusal(Caller.newBuilder().setUid(7).build(), Description.of(remove)))
+          .isNull();
     }
   }
 

@@ -138,7 +138,8 @@ class LocksTest {
     lock(1, LOCK_KIND_UNLOCK, 0, 9, 0);
     assertThat(locks.granted()).isEmpty();
 
-    assertThat(locks.cancel(wait.setRequest(LockCommands.KEPT_PLACE))).isEqualTo(LOCK_STATE_DENIED);
+    assertThat(locks.cancel(wait.setRequest(LegacyLockCommands.KEPT_PLACE)))
+        .isEqualTo(LOCK_STATE_DENIED);
 
     assertThat(locks.granted()).containsExactly(6L);
   }
@@ -275,7 +276,7 @@ class LocksTest {
 
   @Test
   void thereAreOnlySoMany() {
-    for (int i = 0; i < LockCommands.MOST_PER_INODE; i++) {
+    for (int i = 0; i < LegacyLockCommands.MOST_PER_INODE; i++) {
       assertThat(lock(1, LOCK_KIND_SHARED, 2L * i, 2L * i, 0)).isEqualTo(LOCK_STATE_GRANTED);
     }
     assertThat(errno(locks.lock(file, 2, 1, LOCK_KIND_SHARED, 0, 0, 0))).isEqualTo(Errno.ENOLCK);

@@ -15,6 +15,7 @@ import io.regionfs.rpc.RpcException.Outcome;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.verbs.disni.Relay;
 import io.regionfs.verbs.soft.SoftDevice;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
@@ -39,6 +40,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The contract over DaRPC on soft verbs, and what only a real transport can suffer. */
@@ -190,16 +192,14 @@ class DarpcTransportTest extends RpcContract {
 
   @Test
   void aNetworkThatSwallowsEverythingFailsTheCallsInFlight() throws Exception {
-    try (RpcTransport impatient = new DarpcTransport(impatient(Duration.ofMillis(600), HOUR, 10))) {
-      RpcServer server = transport().serve(anyPort(), RpcContract::echo);
-      RpcClient client = impatient.client(server.address());
+    try (RpcTransport impatient = new DarpcTransport(impatient(Duration.ofMillis(600), HOUR, 10));
+        RpcServer server = transport().serve(anyPort(), RpcContract::echo);
+        Relay network = new Relay(server.address())) {
+      RpcClient client = impatient.client(network.address());
       assertAnswers(client);
-      device.options().faults().drop(true);
-      try {
-        assertThat(failureOf(client, request(1), HOUR).outcome()).isEqualTo(Outcome.UNKNOWN);
-      } finally {
-        device.options().faults().drop(false);
-      }
+      network.stall(true);
+      assertThat(failureOf(client, request(1), HOUR).outcome()).isEqualTo(Outcome.UNKNOWN);
+      network.stall(false);
       assertAnswers(client);
     }
   }
@@ -217,7 +217,8 @@ class DarpcTransportTest extends RpcContract {
           echo(request, responder);
         };
     try (RpcServer server = transport().serve(anyPort(), recording);
-        RpcClient client = transport().client(server.address())) {
+        Relay network = new Relay(server.address());
+        RpcClient client = transport().client(network.address())) {
       Callable<Void> caller =
           () -> {
             while (!stop.get()) {
@@ -240,8 +241,10 @@ class DarpcTransportTest extends RpcContract {
       for (int cut = 0; cut < 30; cut++) {
         int before = answered.get();
         await("calls between cuts", () -> answered.get() > before + 30);
-        device.options().faults().cut();
+        network.cut();
       }
+      int afterCuts = answered.get();
+      await("calls after the last cut", () -> answered.get() > afterCuts + 30);
       stop.set(true);
       for (Future<Void> ended : callers) {
         ended.get();
@@ -252,6 +255,7 @@ class DarpcTransportTest extends RpcContract {
   }
 
   @Test
+  @Tag("slow")
   void callsThatWereGivenUpDoNotOverrunAStalledServer() throws Exception {
     int most = ServerConnection.MAX_UNANSWERED + 1; // the last one keeps the only place
     BlockingQueue<Runnable> stalled = new LinkedBlockingQueue<>();
@@ -313,6 +317,7 @@ class DarpcTransportTest extends RpcContract {
   }
 
   @Test
+  @Tag("slow")
   void aLongCallIsKeptAliveByPings() throws Exception {
     AtomicInteger seen = new AtomicInteger();
     CountDownLatch release = new CountDownLatch(1);

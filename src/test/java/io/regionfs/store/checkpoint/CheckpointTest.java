@@ -71,7 +71,7 @@ class CheckpointTest {
     write(bytes -> {});
     assertThat(Files.size(copy.file())).isBetween(9L << 20, 10L << 20);
     CheckpointHeader header = Objects.requireNonNull(copy.header());
-    assertThat(header.isFinished()).isTrue();
+    assertThat(header.fileBytes()).isPositive();
     assertThat(header.id()).isEqualTo(HEADER.id());
     assertThat(header.files()).isEqualTo(3);
     assertThat(header.memoryBytes()).isEqualTo((9 << 20) + 2 * 4096);

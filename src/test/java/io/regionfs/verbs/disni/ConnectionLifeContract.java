@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** How the ends of a connection notice each other's life and death. */
@@ -79,6 +80,7 @@ abstract class ConnectionLifeContract {
   }
 
   @Test
+  @Tag("slow")
   void anIdlePeerIsKeptAsLongAsItLives() throws Exception {
     try (Fabric home = open(QUICK);
         FabricListener listener = listen(home);

@@ -26,7 +26,9 @@ import org.junit.jupiter.api.Test;
 
 /** Over the software device, whose network can swallow everything. */
 class ConnectionLifeSoftTest extends ConnectionLifeContract {
-  private final SoftDevice device = SoftDevice.install(SoftDeviceOptions.defaults());
+  ConnectionLifeSoftTest() {
+    SoftDevice.install(SoftDeviceOptions.defaults());
+  }
 
   @Override
   InetAddress address() {
@@ -50,8 +52,9 @@ class ConnectionLifeSoftTest extends ConnectionLifeContract {
         Fabric borrower = open(QUICK);
         RegisteredMemory remote = home.register(lent, bytes, Access.REMOTE_WRITE);
         RegisteredMemory local = borrower.register(own, bytes, Access.LOCAL);
-        Connection connection = borrower.connect(listener.address(), LONG)) {
-      device.options().faults().delay(Duration.ofMillis(20));
+        Relay network = new Relay(listener.address());
+        Connection connection = borrower.connect(network.address(), LONG)) {
+      network.delay(Duration.ofMillis(20));
       long end = System.nanoTime() + QUICK.patience().multipliedBy(2).toNanos();
       Callable<Boolean> reader =
           () -> {
@@ -68,7 +71,6 @@ class ConnectionLifeSoftTest extends ConnectionLifeContract {
         assertThat(isOpen.get()).isTrue();
       }
     } finally {
-      device.options().faults().delay(Duration.ZERO);
       threads.shutdown();
       Memory.free(lent);
       Memory.free(own);
@@ -80,15 +82,12 @@ class ConnectionLifeSoftTest extends ConnectionLifeContract {
     try (Fabric home = open(QUICK);
         FabricListener listener = listen(home);
         Fabric borrower = open(QUICK);
-        Connection connection = borrower.connect(listener.address(), LONG)) {
+        Relay network = new Relay(listener.address());
+        Connection connection = borrower.connect(network.address(), LONG)) {
       await("accepted", () -> listener.connections() == 1);
-      device.options().faults().drop(true);
-      try {
-        await("the borrower to notice", () -> !connection.isOpen());
-        await("the home to notice", () -> listener.connections() == 0);
-      } finally {
-        device.options().faults().drop(false);
-      }
+      network.stall(true);
+      await("the borrower to notice", () -> !connection.isOpen());
+      await("the home to notice", () -> listener.connections() == 0);
       try (Connection again = borrower.connect(listener.address(), LONG)) {
         await("accepted again", () -> again.isOpen() && listener.connections() == 1);
       }

@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.TransferException.Reason;
+import io.regionfs.verbs.soft.Devices;
 import io.regionfs.verbs.soft.SeatedDevice;
-import io.regionfs.verbs.soft.SoftDeviceOptions;
-import io.regionfs.verbs.soft.SoftFaults;
 import java.io.IOException;
 import java.net.InetAddress;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The fabric over software devices with less than global atomics. */
@@ -25,6 +25,7 @@ class DisniSoftAtomicsTest {
   }
 
   @Nested
+  @Tag("slow")
   class None extends DisniSoftFabricTest {
     private static SeatedDevice device;
 
@@ -51,7 +52,7 @@ class DisniSoftAtomicsTest {
 
     @BeforeAll
     static void seat() {
-      device = new SeatedDevice(SoftDeviceOptions.defaults().asIwarp());
+      device = new SeatedDevice(Devices.likeIwarp());
     }
 
     @Override
@@ -72,11 +73,7 @@ class DisniSoftAtomicsTest {
 
     @BeforeAll
     static void seat() {
-      SoftFaults habits = new SoftFaults();
-      habits.reuseKeys(true);
-      device =
-          new SeatedDevice(
-              SoftDeviceOptions.defaults().withAtomics(Atomics.DEVICE).withFaults(habits));
+      device = new SeatedDevice(Devices.likeMlx5());
     }
 
     @Test

@@ -1,6 +1,7 @@
 package io.regionfs.verbs.disni;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.posix.Memory;
@@ -21,6 +22,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
@@ -43,7 +45,29 @@ class DisniSoftFabricTest extends FabricContract {
         FabricSelection.choose(
             FabricRequest.soft(), InetAddress.getLoopbackAddress(), SoftDeviceOptions.defaults());
     assertThat(selection.device()).isEqualTo(Device.SOFT);
-    assertThat(selection.description()).isEqualTo("soft (as asked)");
+    assertThat(selection.description()).isEqualTo("soft (over TCP)");
+  }
+
+  @Test
+  void aRefusalKeepsItsReasonIfTheKeeperSeesTheEndFirst() throws Exception {
+    long word = Memory.allocate(Long.BYTES);
+    try (Fabric home = open(address());
+        Fabric borrower = open(address());
+        FabricListener listener = home.listen(new InetSocketAddress(address(), 0));
+        RegisteredMemory hidden = home.register(word, Long.BYTES, Access.LOCAL);
+        RegisteredMemory local = borrower.register(word, Long.BYTES, Access.LOCAL);
+        Connection connection = borrower.connect(listener.address(), Polling.PATIENCE)) {
+      Batch batch = connection.newBatch();
+      batch.write(word, local.localKey(), hidden.remoteAddress(), hidden.remoteKey(), Long.BYTES);
+      connection.start(batch, Polling.PATIENCE);
+      Polling.await(() -> !connection.isOpen());
+      assertThatThrownBy(() -> connection.await(batch))
+          .isInstanceOfSatisfying(
+              TransferException.class,
+              e -> assertThat(e.reason()).isEqualTo(TransferException.Reason.REMOTE_ACCESS));
+    } finally {
+      Memory.free(word);
+    }
   }
 
   /** A thread sends for others, too, so a batch can end while its bytes are being sent. */
@@ -55,6 +79,8 @@ class DisniSoftFabricTest extends FabricContract {
     long from = Memory.allocate(all);
     long to = Memory.allocate(all);
     Memory.fill(to, all, SENT);
+    byte[] sent = new byte[all];
+    Arrays.fill(sent, SENT);
     try (Fabric home = open(address());
         Fabric borrower = open(address());
         FabricListener listener = home.listen(new InetSocketAddress(address(), 0));
@@ -90,7 +116,7 @@ class DisniSoftFabricTest extends FabricContract {
         Polling.await(() -> listener.connections() <= 0);
         byte[] arrived = new byte[all];
         Memory.get(to, arrived, 0, arrived.length);
-        assertThat(arrived).containsOnly(SENT);
+        assertThat(Arrays.mismatch(arrived, sent)).as("the first other byte").isEqualTo(-1);
       }
     } finally {
       Memory.free(from);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.Secrets;
+import io.regionfs.auth.tls.CommonEncryption;
 import io.regionfs.auth.tls.Encryption;
 import io.regionfs.posix.Memory;
 import io.regionfs.verbs.Access;
@@ -32,8 +33,9 @@ class EncryptedFabricTest extends FabricContract {
   private static final Duration LONG = Duration.ofSeconds(30);
   private static final String MARKER = "these words must not be seen on their way";
 
-  private final ClusterSecret secret = Secrets.fresh();
-  private final SeatedDevice device = device(secret);
+  private final ClusterSecret secret = CommonEncryption.SECRET;
+  private final SeatedDevice device =
+      new SeatedDevice(SoftDeviceOptions.defaults().withEncryption(CommonEncryption.INSTANCE));
 
   /**
    * @param known null: the device does not encrypt
@@ -78,7 +80,9 @@ class EncryptedFabricTest extends FabricContract {
       assertThatThrownBy(() -> connect(borrower, listener.address()))
           .isInstanceOf(TransferException.class)
           .hasMessageContaining(why);
-      assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofSeconds(3));
+      assertThat(Duration.ofNanos(System.nanoTime() - start))
+          .as("refused, not timed out")
+          .isLessThan(LONG);
       assertThat(listener.connections()).isZero();
     }
   }

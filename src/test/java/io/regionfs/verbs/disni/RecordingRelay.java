@@ -1,31 +1,16 @@
 package io.regionfs.verbs.disni;
 
-import io.regionfs.threads.DaemonThreads;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Passes TCP connections on to a server on this host, and keeps all bytes of both directions. */
-public final class RecordingRelay implements AutoCloseable {
-  private final InetSocketAddress server;
-  private final ServerSocket listening = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+/** Keeps all bytes of both directions. */
+public final class RecordingRelay extends Relay {
   private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-  private final List<Socket> sockets = new CopyOnWriteArrayList<>();
 
   public RecordingRelay(InetSocketAddress server) throws IOException {
-    this.server = server;
-    DaemonThreads.start(this::accept, "relay");
-  }
-
-  /** Where clients connect. */
-  public InetSocketAddress address() {
-    return (InetSocketAddress) listening.getLocalSocketAddress();
+    super(server);
   }
 
   /** Each byte is one character. */
@@ -33,40 +18,8 @@ public final class RecordingRelay implements AutoCloseable {
     return bytes.toString(StandardCharsets.ISO_8859_1);
   }
 
-  private void accept() {
-    try {
-      while (true) {
-        Socket client = listening.accept();
-        Socket onward = new Socket(server.getAddress(), server.getPort());
-        sockets.addAll(List.of(client, onward));
-        DaemonThreads.start(() -> carry(client, onward), "relay-there");
-        DaemonThreads.start(() -> carry(onward, client), "relay-back");
-      }
-    } catch (IOException closed) {
-      // the test has ended
-    }
-  }
-
-  private void carry(Socket from, Socket to) {
-    byte[] buffer = new byte[64 << 10];
-    try {
-      for (int n = from.getInputStream().read(buffer);
-          n >= 0;
-          n = from.getInputStream().read(buffer)) {
-        bytes.write(buffer, 0, n);
-        to.getOutputStream().write(buffer, 0, n);
-      }
-      to.shutdownOutput();
-    } catch (IOException closed) {
-      // one end is gone, so the other is told
-    }
-  }
-
   @Override
-  public void close() throws IOException {
-    listening.close();
-    for (Socket socket : sockets) {
-      socket.close();
-    }
+  protected void onCarried(byte[] buffer, int length) {
+    bytes.write(buffer, 0, length);
   }
 }

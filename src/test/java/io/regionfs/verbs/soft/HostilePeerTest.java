@@ -19,12 +19,13 @@ import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Whatever a stranger sends costs it its connection, and nobody else anything. */
@@ -41,11 +42,7 @@ class HostilePeerTest {
 
   @BeforeEach
   void connect() throws IOException {
-    SoftDevice.install(SoftDeviceOptions.defaults());
-    SoftDevice device =
-        new SoftDevice(
-            SoftDeviceOptions.defaults()
-                .withTimeouts(Duration.ofMillis(300), Duration.ofSeconds(10)));
+    SoftDevice device = Devices.withShortHandshakes();
     RdmaCm cm = new SoftProvider(device).openCm();
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     pair = new VerbsPair(cm, address, Shape.usual(), 7);
@@ -102,7 +99,7 @@ class HostilePeerTest {
     Random random = new Random(seed);
     for (int i = 0; i < 20; i++) {
       try (Socket socket = dial()) {
-        byte[] noise = new byte[1 + random.nextInt(1000)];
+        byte[] noise = new byte[Handshake.BYTES + random.nextInt(1000)];
         random.nextBytes(noise);
         send(socket, noise);
         expectHangUp(socket);
@@ -112,11 +109,16 @@ class HostilePeerTest {
   }
 
   @Test
+  @Tag("slow")
   void peersThatSayNothingDelayNobody() throws IOException {
     List<Socket> silent = new ArrayList<>();
     for (int i = 0; i < 50; i++) {
       silent.add(dial());
     }
+    send(
+        silent.get(0),
+        Arrays.copyOf(
+            new Handshake(Handshake.REQUEST, 1, 16, 7, new byte[0]).encode(), Handshake.BYTES / 2));
     try (Socket eager = dial()) {
       send(eager, new Handshake(Handshake.REQUEST, 1, 16, 7, new byte[0]).encode());
       VerbsPair.event(pair.serverEvents, EventType.RDMA_CM_EVENT_CONNECT_REQUEST)

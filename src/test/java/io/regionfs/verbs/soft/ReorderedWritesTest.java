@@ -26,7 +26,7 @@ class ReorderedWritesTest {
     for (long i = 0; i < Batch.MAX_OPERATIONS; i++) {
       Memory.putLong(from + i * WORD, i + 1);
     }
-    try (SeatedDevice device = new SeatedDevice(SoftDeviceOptions.defaults().asIwarp());
+    try (SeatedDevice device = new SeatedDevice(Devices.likeIwarp());
         Fabric home = device.open();
         Fabric borrower = device.open();
         FabricListener listener = home.listen(new InetSocketAddress(device.address(), 0));

@@ -20,13 +20,16 @@ public final class SeatedDevice implements DeviceUnderTest {
 
   @MustBeClosed
   public SeatedDevice(Atomics atomics) {
-    this(SoftDeviceOptions.defaults().withAtomics(atomics));
+    this(Devices.withAtomics(atomics));
   }
 
   @MustBeClosed
   public SeatedDevice(SoftDeviceOptions options) {
-    SoftDevice.install(SoftDeviceOptions.defaults());
-    SoftDevice device = new SoftDevice(options);
+    this(Devices.with(options));
+  }
+
+  @MustBeClosed
+  public SeatedDevice(SoftDevice device) {
     before = seat(new SoftProvider(device));
   }
 

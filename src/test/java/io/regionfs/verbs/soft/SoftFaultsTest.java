@@ -12,6 +12,7 @@ import com.ibm.disni.verbs.RdmaEventChannel;
 import io.regionfs.verbs.VerbsPair;
 import io.regionfs.verbs.VerbsPeer;
 import io.regionfs.verbs.VerbsPeer.Shape;
+import io.regionfs.verbs.disni.Relay;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -19,15 +20,17 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Injected faults look like the real thing. */
+/** What the software device reports when its network fails. */
+@SuppressWarnings("NullAway.Init") // the relay is made while the pair connects
 class SoftFaultsTest {
   private static final int BYTES = 4 << 20;
   private static final int ALL =
       IbvMr.IBV_ACCESS_LOCAL_WRITE | IbvMr.IBV_ACCESS_REMOTE_READ | IbvMr.IBV_ACCESS_REMOTE_WRITE;
 
-  private final SoftFaults faults = new SoftFaults();
+  private Relay network;
   private final ByteBuffer clientBytes = ByteBuffer.allocateDirect(BYTES);
   private final ByteBuffer serverBytes = ByteBuffer.allocateDirect(BYTES);
   private RdmaCm cm;
@@ -37,16 +40,16 @@ class SoftFaultsTest {
 
   @BeforeEach
   void connect() throws IOException {
-    SoftDevice.install(SoftDeviceOptions.defaults());
-    SoftDevice device =
-        new SoftDevice(
-            SoftDeviceOptions.defaults()
-                .withFaults(faults)
-                .withTimeouts(Duration.ofMillis(500), Duration.ofSeconds(10)));
+    SoftDevice device = Devices.withShortHandshakes();
     cm = new SoftProvider(device).openCm();
-    pair = new VerbsPair(cm, loopback(), Shape.usual(), 7);
+    pair = new VerbsPair(cm, loopback(), Shape.usual(), 7, this::relayTo);
     local = pair.client.register(clientBytes, ALL);
     remote = pair.server.register(serverBytes, ALL);
+  }
+
+  private InetSocketAddress relayTo(InetSocketAddress server) throws IOException {
+    network = new Relay(server);
+    return network.address();
   }
 
   private static InetSocketAddress loopback() {
@@ -55,7 +58,7 @@ class SoftFaultsTest {
 
   @AfterEach
   void close() throws IOException {
-    faults.drop(false);
+    network.close();
     pair.close();
   }
 
@@ -75,11 +78,11 @@ class SoftFaultsTest {
 
   @Test
   void aCutLinkFailsWhatIsUnderWay() throws IOException {
-    faults.drop(true);
+    network.stall(true);
     pair.client.post(read(1, 4096), read(2, 4096));
     pair.client.expectNothing();
-    faults.cut();
-    faults.drop(false);
+    network.cut();
+    network.stall(false);
     pair.client.expect(1, IbvWcStatus.IBV_WC_RETRY_EXC_ERR);
     pair.client.expect(2, IbvWcStatus.IBV_WC_WR_FLUSH_ERR);
     VerbsPair.event(pair.clientEvents, EventType.RDMA_CM_EVENT_DISCONNECTED);
@@ -88,7 +91,7 @@ class SoftFaultsTest {
 
   @Test
   void aLinkBreaksInTheMiddleOfAWrite() throws IOException {
-    faults.cutAfter(1 << 20);
+    network.cutAfter(1 << 20);
     pair.client.post(write(1, BYTES), write(2, BYTES));
     pair.client.expect(1, IbvWcStatus.IBV_WC_RETRY_EXC_ERR);
     pair.client.expect(2, IbvWcStatus.IBV_WC_WR_FLUSH_ERR);
@@ -98,18 +101,18 @@ class SoftFaultsTest {
   @Test
   void whatIsDroppedArrivesWhenTheLinkHeals() throws IOException {
     serverBytes.putLong(0, 42);
-    faults.drop(true);
+    network.stall(true);
     pair.client.post(read(1, 4096));
     assertThat(pair.client.channel.getCqEvent(pair.client.cq, 50)).isFalse();
     pair.client.expectNothing();
-    faults.drop(false);
+    network.stall(false);
     pair.client.expect(1);
     assertThat(clientBytes.getLong(0)).isEqualTo(42);
   }
 
   @Test
   void aDelayHoldsBackButLosesNothing() throws IOException {
-    faults.delay(Duration.ofMillis(20));
+    network.delay(Duration.ofMillis(20));
     long begin = System.nanoTime();
     pair.client.post(read(1, 4096), write(2, 4096));
     pair.client.expect(1);
@@ -119,9 +122,9 @@ class SoftFaultsTest {
 
   @Test
   void aRefusingListenerIsUnreachable() throws IOException {
-    faults.refuse(true);
+    network.cutAfter(0);
     RdmaEventChannel events = cm.createEventChannel();
-    RdmaCmId id = VerbsPair.resolve(events, pair.listener);
+    RdmaCmId id = VerbsPair.resolve(events, network.address());
     try (VerbsPeer client = new VerbsPeer(id, Shape.usual())) {
       client.id.connect(VerbsPair.parameters(7));
       VerbsPair.event(events, EventType.RDMA_CM_EVENT_UNREACHABLE);
@@ -130,6 +133,7 @@ class SoftFaultsTest {
   }
 
   @Test
+  @Tag("slow")
   void aPeerThatNeverAcceptsIsUnreachable() throws IOException {
     RdmaEventChannel events = cm.createEventChannel();
     RdmaCmId id = VerbsPair.resolve(events, pair.listener);

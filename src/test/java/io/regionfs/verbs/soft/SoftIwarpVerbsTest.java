@@ -16,7 +16,7 @@ class SoftIwarpVerbsTest extends SoftVerbsTest {
 
   @BeforeAll
   static void seat() {
-    device = new SeatedDevice(SoftDeviceOptions.defaults().asIwarp());
+    device = new SeatedDevice(Devices.likeIwarp());
   }
 
   @AfterAll

@@ -3,12 +3,14 @@ package io.regionfs.cli.up.agent;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.posix.Processes;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +25,11 @@ import org.jspecify.annotations.Nullable;
  * even while a call hangs in a mount. {@link HostShare} decides what happens then.
  */
 public final class Agent {
+  /**
+   * With this variable, a drain leaves the metadata replicas to the command that has started it.
+   */
+  public static final String FILES_ONLY = "REGIONFS_DRAIN_FILES_ONLY";
+
   private static final AgentCall.Empty DONE = new AgentCall.Empty();
   private static final long TICK_MILLIS = 500;
 
@@ -31,6 +38,9 @@ public final class Agent {
 
   /** TCP notices a lost peer only when it has something to send. */
   private static final int HEARTBEAT_TICKS = 20;
+
+  /** The watchdog of 'run' starts Java, and waits 10 s after each of two signals. */
+  private static final Duration LONGEST_WATCHDOG = Duration.ofSeconds(30);
 
   /** What the commands {@code mount}, {@code meta} and {@code umount} do, for the agent. */
   public interface Commands {
@@ -59,6 +69,7 @@ public final class Agent {
   private final AtomicLong progress = new AtomicLong();
   private volatile @Nullable HostShare share;
   private volatile boolean beats;
+  private volatile AgentCall.@Nullable Watchdog watchdog;
 
   public Agent(Path workDirectory, Commands commands) {
     work = new WorkDirectory(workDirectory);
@@ -91,9 +102,27 @@ public final class Agent {
     answer(AgentCall.ALIVE, hosts -> new AgentCall.Names(share().alive(hosts.names())));
     perform(AgentCall.TAKE_NO_FILES, none -> share().takeNoFiles());
     perform(AgentCall.KEEP, plan -> share().keep(plan));
+    perform(AgentCall.OUTLAST, process -> watchdog = process);
     answer(AgentCall.COUNT, none -> mount().count());
     perform(AgentCall.REMOVE, none -> share().removeAndAwaitGuards());
+    answerReplicaCalls();
     answerStagingCalls();
+  }
+
+  private void answerReplicaCalls() {
+    answer(AgentCall.ADOPT, plan -> share().adopt(plan));
+    answer(
+        AgentCall.FREE_ADDRESS,
+        plan ->
+            new AgentCall.Text(PortProbe.freeAddress(plan.member(share().host()).orElseThrow())));
+    perform(AgentCall.START_REPLICA, plan -> share().startJoiningReplica(plan));
+    answer(AgentCall.SERVICE, plan -> new ServiceCalls(plan, work.secret()).state());
+    answer(
+        AgentCall.CHANGE,
+        change ->
+            new AgentCall.Text(
+                new ServiceCalls(change.plan(), work.secret())
+                    .change(change.role(), change.replica())));
   }
 
   private void answerStagingCalls() {
@@ -164,11 +193,21 @@ public final class Agent {
     }
     ticker.interrupt();
     ticker.join(TICK_MILLIS);
+    awaitWatchdog();
     send(new AgentCall.Message(null, null, null, null, null, end(false)));
     if (share != null) {
       share().guard();
     }
     Runtime.getRuntime().halt(0);
+  }
+
+  private void awaitWatchdog() throws InterruptedException {
+    AgentCall.Watchdog known = watchdog;
+    if (known != null) {
+      boolean unused =
+          HostProcesses.await(
+              () -> !Processes.isRunning(known.pid(), known.start()), LONGEST_WATCHDOG);
+    }
   }
 
   /** If the command has ended or was killed, ssh lives on, and takes one more message. */

@@ -73,6 +73,29 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<ClusterPlan, Empty> KEEP =
       new AgentCall<>("keep", ClusterPlan.class, Empty.class, SHORT);
 
+  /**
+   * Stores a newer plan, and tells the host's node where the replicas are. A replica that the plan
+   * does not list is ended and deleted.
+   */
+  public static final AgentCall<ClusterPlan, Adopted> ADOPT =
+      new AgentCall<>("adopt", ClusterPlan.class, Adopted.class, SHORT);
+
+  /** An address of the host at which a new replica can listen. */
+  public static final AgentCall<ClusterPlan, Text> FREE_ADDRESS =
+      new AgentCall<>("free-address", ClusterPlan.class, Text.class, SHORT);
+
+  /** Starts the host's joining replica, unless it runs. */
+  public static final AgentCall<ClusterPlan, Empty> START_REPLICA =
+      new AgentCall<>("start-replica", ClusterPlan.class, Empty.class, Duration.ofMinutes(2));
+
+  /** Asks the metadata service for its state. Fails if it has no leader. */
+  public static final AgentCall<ClusterPlan, Service> SERVICE =
+      new AgentCall<>("service", ClusterPlan.class, Service.class, Duration.ofMinutes(2));
+
+  /** Asks the leader once. The reply is why the change may not be done, or empty. */
+  public static final AgentCall<Change, Text> CHANGE =
+      new AgentCall<>("change", Change.class, Text.class, ServiceCalls.LONGEST_CHANGE.plus(SHORT));
+
   /** Counts the files in the mount, for a few seconds at most. */
   public static final AgentCall<Empty, Contents> COUNT =
       new AgentCall<>("count", Empty.class, Contents.class, SHORT);
@@ -120,6 +143,13 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Empty, Empty> FREEZE =
       new AgentCall<>("freeze", Empty.class, Empty.class, SHORT);
 
+  /**
+   * Keeps the mount beyond the connection's end while this process runs on the agent's host. It
+   * ends the command of 'run', which must not write into the bare mount point meanwhile.
+   */
+  public static final AgentCall<Watchdog, Empty> OUTLAST =
+      new AgentCall<>("outlast", Watchdog.class, Empty.class, SHORT);
+
   /** See {@link JobChanges}. */
   public static final AgentCall<Copy, Selected> SELECT =
       new AgentCall<>("select", Copy.class, Selected.class, LONG);
@@ -153,6 +183,9 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
 
   /** A request or reply without content. */
   public record Empty() {}
+
+  /** A process, by its id and its {@linkplain io.regionfs.posix.Processes#startOf start}. */
+  public record Watchdog(long pid, long start) {}
 
   /** A path or a line. */
   public record Text(String text) {}
@@ -205,6 +238,39 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
 
   /** An agent that listens. */
   public record Peer(String host, String ip, int port, @Nullable LentToken token) {}
+
+  /**
+   * A host that has stored a plan.
+   *
+   * @param hasReplica whether it has the state of a replica, from this boot
+   * @param nodeFailure why its node does not know the plan's replicas; empty: it does
+   */
+  public record Adopted(boolean hasReplica, boolean replicaRuns, String nodeFailure) {}
+
+  /**
+   * The metadata service. Replicas are given by their numbers, and hosts as in the plan.
+   *
+   * @param voters as the log has committed them
+   * @param up the hosts whose nodes have a lease
+   * @param hasOtherClients whether programs or mounts have joined that the plan does not list
+   */
+  public record Service(
+      int leader,
+      List<Integer> voters,
+      List<Integer> answering,
+      List<String> up,
+      List<String> drained,
+      boolean hasOtherClients) {}
+
+  /** Asks to change a replica's role. */
+  public record Change(ClusterPlan plan, Role role, ClusterPlan.Replica replica) {}
+
+  /** What a replica is to become. */
+  public enum Role {
+    VOTER,
+    LEADER,
+    REMOVED
+  }
 
   /** Not to be logged. */
   public record Join(ClusterPlan plan, String secret) {}

@@ -1,6 +1,11 @@
 package io.regionfs.cli.up.agent;
 
+import io.regionfs.model.UserInput;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -12,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param provisional whether it ends with the command that has made it
  * @param stageOut where {@code down} copies the files
  * @param stageOutFrom the subdirectory that it copies, relative to the mount point; null: all
- * @param replicas of the metadata service; the first has the number 1
+ * @param replicas of the metadata service. They include every voter: a replica is listed before it
+ *     starts, and until its removal is committed
  */
 public record ClusterPlan(
     String id,
@@ -24,7 +30,32 @@ public record ClusterPlan(
     @Nullable String stageOut,
     @Nullable String stageOutFrom,
     List<Replica> replicas,
-    List<Member> members) {
+    List<Member> members,
+    History history) {
+
+  /** A plan of 0.5.0 has no history, and numbers its replicas by their positions. */
+  public ClusterPlan {
+    List<Replica> numbered = new ArrayList<>();
+    for (Replica one : replicas) {
+      numbered.add(
+          one.id != 0 ? one : new Replica(numbered.size() + 1, one.host, one.listen, false));
+    }
+    replicas = List.copyOf(numbered);
+    history = Objects.requireNonNullElse(history, History.ofNew(replicas.size()));
+  }
+
+  /**
+   * What has to be remembered when replicas move.
+   *
+   * @param wantedReplicas how many the cluster was founded with
+   * @param lastId the highest number that a replica has had
+   * @param revision counts the changes of the replicas
+   */
+  public record History(int wantedReplicas, int lastId, int revision) {
+    public static History ofNew(int replicas) {
+      return new History(replicas, replicas, 0);
+    }
+  }
 
   /** How the hosts were reached, so that later commands need not be told again. */
   public record Access(@Nullable String sshConfig, String stateDirectory) {}
@@ -32,8 +63,12 @@ public record ClusterPlan(
   /** What all hosts must agree on. */
   public record Network(boolean rdma, boolean encrypts) {}
 
-  /** A replica of the metadata service, which listens at IP:PORT. */
-  public record Replica(String host, String listen) {}
+  /**
+   * A replica of the metadata service, which listens at IP:PORT.
+   *
+   * @param joining whether it has not been seen as a voter yet
+   */
+  public record Replica(int id, String host, String listen, boolean joining) {}
 
   /**
    * A host with a node.
@@ -54,10 +89,65 @@ public record ClusterPlan(
     return members.stream().map(Member::host).toList();
   }
 
+  /** The name of a host in the cluster, which is without the user of ssh. */
+  public static String nameOf(String host) {
+    return host.substring(host.lastIndexOf('@') + 1);
+  }
+
+  /** The member that has this name in the cluster, as the user has named it to {@code up}. */
+  public Optional<String> hostNamed(String typed) {
+    String name = UserInput.hostName(typed, hosts().stream().map(ClusterPlan::nameOf).toList());
+    return hosts().stream().filter(host -> nameOf(host).equals(name)).findFirst();
+  }
+
+  public Optional<Replica> replicaOn(String host) {
+    return replicas.stream().filter(replica -> replica.host.equals(host)).findFirst();
+  }
+
+  /** The next revision. */
+  public ClusterPlan withReplicas(List<Replica> all) {
+    int lastId = all.stream().mapToInt(Replica::id).reduce(history.lastId, Math::max);
+    return new ClusterPlan(
+        id,
+        mountPoint,
+        job,
+        provisional,
+        access,
+        network,
+        stageOut,
+        stageOutFrom,
+        all,
+        members,
+        new History(history.wantedReplicas, lastId, history.revision + 1));
+  }
+
+  /** The arguments with which {@code up} or {@code down} finds these hosts without a note. */
+  public List<String> arguments(String command, List<String> hosts) {
+    List<String> words =
+        new ArrayList<>(List.of(command, mountPoint, "--hosts", String.join(",", hosts)));
+    if (access.sshConfig != null && Files.exists(Path.of(access.sshConfig))) {
+      words.addAll(List.of("--ssh-config", access.sshConfig));
+    }
+    if (!Path.of(access.stateDirectory).equals(WorkDirectory.DEFAULT_PARENT)) {
+      words.addAll(List.of("--state-dir", access.stateDirectory));
+    }
+    return words;
+  }
+
   /** The same cluster when it outlives the command. */
   public ClusterPlan kept() {
     return new ClusterPlan(
-        id, mountPoint, job, false, access, network, stageOut, stageOutFrom, replicas, members);
+        id,
+        mountPoint,
+        job,
+        false,
+        access,
+        network,
+        stageOut,
+        stageOutFrom,
+        replicas,
+        members,
+        history);
   }
 
   ClusterPlan withoutJob() {
@@ -71,12 +161,23 @@ public record ClusterPlan(
         stageOut,
         stageOutFrom,
         replicas,
-        members);
+        members,
+        history);
   }
 
   public ClusterPlan with(List<Member> all) {
     return new ClusterPlan(
-        id, mountPoint, job, provisional, access, network, stageOut, stageOutFrom, replicas, all);
+        id,
+        mountPoint,
+        job,
+        provisional,
+        access,
+        network,
+        stageOut,
+        stageOutFrom,
+        replicas,
+        all,
+        history);
   }
 
   /**
@@ -96,7 +197,8 @@ public record ClusterPlan(
         target.orElse(stageOut),
         "".equals(subdirectory) ? null : subdirectory,
         replicas,
-        members);
+        members,
+        history);
   }
 
   /** IP:PORT as the options of {@code mount} and {@code meta} take it. */

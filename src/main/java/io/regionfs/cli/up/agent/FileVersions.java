@@ -1,5 +1,6 @@
 package io.regionfs.cli.up.agent;
 
+import io.regionfs.archive.Checksum;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -12,13 +13,11 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.zip.CRC32;
-import java.util.zip.CRC32C;
 
 /**
  * Reads the versions of files below a directory. A digest covers the contents, the mode, the owner
  * and the extended attributes. Times alone would not do, because a store into a mapping changes
- * none. Two different CRCs give 64 bits at the speed of memory. For one thread.
+ * none. For one thread.
  */
 final class FileVersions implements AutoCloseable {
   private static final int BLOCK = 4096;
@@ -29,8 +28,7 @@ final class FileVersions implements AutoCloseable {
   private final AtomicLong progress;
   private final long buffer;
   private final byte[] block = new byte[BLOCK];
-  private final CRC32 first = new CRC32();
-  private final CRC32C second = new CRC32C();
+  private Checksum checksum = new Checksum();
 
   FileVersions(String directory, AtomicLong progress) throws SystemCallException {
     this.top = FilesAt.openDirectory(NativeText.of(directory));
@@ -66,8 +64,7 @@ final class FileVersions implements AutoCloseable {
   }
 
   private long digest(String name, FileStat stat) throws SystemCallException {
-    first.reset();
-    second.reset();
+    checksum = new Checksum();
     progress.incrementAndGet();
     add(stat.mode());
     add(stat.uid());
@@ -81,7 +78,7 @@ final class FileVersions implements AutoCloseable {
       add(stat.size());
       addContents(name, stat);
     }
-    return (first.getValue() << Integer.SIZE) | second.getValue();
+    return checksum.value();
   }
 
   private void addAttributes(String name) throws SystemCallException {
@@ -107,8 +104,7 @@ final class FileVersions implements AutoCloseable {
           Memory.get(buffer + offset, block, 0, length);
           if (!Arrays.equals(block, 0, length, ZEROS, 0, length)) {
             add(at + offset);
-            first.update(block, 0, length);
-            second.update(block, 0, length);
+            checksum.add(ByteBuffer.wrap(block, 0, length));
           }
         }
         progress.addAndGet(bytes);
@@ -150,8 +146,7 @@ final class FileVersions implements AutoCloseable {
   }
 
   private void add(byte[] bytes) {
-    first.update(bytes);
-    second.update(bytes);
+    checksum.add(ByteBuffer.wrap(bytes));
   }
 
   @Override

@@ -26,7 +26,6 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /**
  * The node of a host and its metadata replica, if it has one. They are ordinary processes of {@code
@@ -61,7 +60,11 @@ final class HostProcesses {
   }
 
   boolean allRun() throws IOException {
-    return nodeRuns() && (!work.hasReplica() || processOf(work.replica()).isPresent());
+    return nodeRuns() && (!work.hasReplica() || replicaRuns());
+  }
+
+  boolean replicaRuns() {
+    return processOf(work.replica()).isPresent();
   }
 
   /** The lock file of a state directory names its last process, whose number may be reused. */
@@ -79,14 +82,46 @@ final class HostProcesses {
 
   /** Starts the host's replica, if it has one that does not run. */
   void startReplica(ClusterPlan plan) throws IOException {
-    for (int i = 0; i < plan.replicas().size(); i++) {
-      // A replica that has lost its state has lost its votes, and must not return.
-      if (plan.replicas().get(i).host().equals(host)
-          && (plan.provisional() || work.hasReplica())
-          && processOf(work.replica()).isEmpty()) {
-        work.noteBoot();
-        commands.start(replicaCommand(plan, i), Directories.makePrivate(work.replica()), inJob);
-      }
+    Optional<ClusterPlan.Replica> own = plan.replicaOn(host);
+    if (own.isPresent() && !replicaRuns()) {
+      work.noteBoot();
+      commands.start(
+          replicaCommand(plan, own.get()), Directories.makePrivate(work.replica()), inJob);
+    }
+  }
+
+  /** Ends a replica that is no voter, and deletes its state. */
+  void removeReplica() throws IOException, InterruptedException {
+    Optional<ProcessHandle> replica = processOf(work.replica());
+    replica.ifPresent(ProcessHandle::destroyForcibly);
+    if (!await(() -> replica.stream().allMatch(HostProcesses::hasEnded), END)) {
+      throw notEnded();
+    }
+    work.deleteReplica();
+  }
+
+  private static CommandException notEnded() {
+    return new CommandException(
+        "a killed process has not ended within " + END.toSeconds() + " s: see 'ps' and 'dmesg'");
+  }
+
+  /** Tells the node where the replicas are. Returns why that has failed, or an empty text. */
+  String tellNode(ClusterPlan plan) {
+    Optional<RunningMounts.Entry> node = entry().filter(RunningMounts.Entry::isRunning);
+    if (node.isEmpty()) {
+      return "its node has just ended";
+    }
+    List<String> voters =
+        plan.replicas().stream()
+            .filter(replica -> !replica.joining())
+            .map(ClusterPlan.Replica::listen)
+            .toList();
+    try {
+      var unused =
+          node.get().control().ask(ControlCommand.LEARN_REPLICAS, new HostMessages.Voters(voters));
+      return "";
+    } catch (CommandException e) {
+      return String.valueOf(e.getMessage());
     }
   }
 
@@ -99,14 +134,17 @@ final class HostProcesses {
     return new AgentCall.Mounted(entry().map(RunningMounts.Entry::lentBytes).orElse(0L), remark);
   }
 
-  private List<String> replicaCommand(ClusterPlan plan, int index) {
+  private List<String> replicaCommand(ClusterPlan plan, ClusterPlan.Replica own) {
     String peers =
-        IntStream.range(0, plan.replicas().size())
-            .mapToObj(i -> (i + 1) + "=" + plan.replicas().get(i).listen())
+        plan.replicas().stream()
+            .map(replica -> replica.id() + "=" + replica.listen())
             .collect(Collectors.joining(","));
     List<String> words =
-        new ArrayList<>(List.of("meta", "--id=" + (index + 1), "--peers=" + peers, "--no-fsync"));
-    words.addAll(commonOptions(plan, plan.replicas().get(index).listen(), work.replica()));
+        new ArrayList<>(List.of("meta", "--id=" + own.id(), "--peers=" + peers, "--no-fsync"));
+    if (!plan.provisional()) {
+      words.add("--join"); // so it can never found another cluster
+    }
+    words.addAll(commonOptions(plan, own.listen(), work.replica()));
     return words;
   }
 
@@ -115,7 +153,7 @@ final class HostProcesses {
     List<String> words = new ArrayList<>(List.of("mount", mountPoint.toString()));
     plan.replicas().forEach(replica -> words.add("--meta=" + replica.listen()));
     words.addAll(commonOptions(plan, ClusterPlan.socket(self.ip(), self.port()), work.node()));
-    String name = nameOf(host);
+    String name = ClusterPlan.nameOf(host);
     if (name.length() <= LONGEST_NAME) {
       words.add("--name=" + name);
     }
@@ -128,14 +166,9 @@ final class HostProcesses {
     return words;
   }
 
-  /** The name in the cluster is without the user of ssh. */
-  private static String nameOf(String host) {
-    return host.substring(host.lastIndexOf('@') + 1);
-  }
-
   /** Does what {@code host forget} does. */
   void forget(String other) {
-    HostMessages.Forget request = new HostMessages.Forget(nameOf(other));
+    HostMessages.Forget request = new HostMessages.Forget(ClusterPlan.nameOf(other));
     try {
       entry().ifPresent(node -> node.control().ask(ControlCommand.HOST_FORGET, request));
     } catch (CommandException e) {
@@ -150,11 +183,11 @@ final class HostProcesses {
             .filter(HostMessages.Host::alive)
             .map(HostMessages.Host::name)
             .toList();
-    return hosts.stream().filter(other -> names.contains(nameOf(other))).toList();
+    return hosts.stream().filter(other -> names.contains(ClusterPlan.nameOf(other))).toList();
   }
 
   void takeNoFiles() {
-    MoveMessages.Drain request = new MoveMessages.Drain(nameOf(host), true);
+    MoveMessages.Drain request = new MoveMessages.Drain(ClusterPlan.nameOf(host), true);
     entry().ifPresent(node -> node.control().ask(ControlCommand.DRAIN, request));
   }
 
@@ -216,8 +249,7 @@ final class HostProcesses {
           memory + " has files that are in use or not RegionFS's: remove it");
     }
     if (!ended) {
-      throw new CommandException(
-          "a killed process has not ended within " + END.toSeconds() + " s: see 'ps' and 'dmesg'");
+      throw notEnded();
     }
   }
 

@@ -139,10 +139,33 @@ final class HostShare {
       starts = true;
     }
     try {
-      processes.startReplica(request.plan());
+      // A replica that has lost its state has lost its votes, and must not return.
+      if (request.plan().provisional() || work.hasReplica()) {
+        processes.startReplica(request.plan());
+      }
     } finally {
       starts = false;
     }
+  }
+
+  String host() {
+    return self.host();
+  }
+
+  synchronized AgentCall.Adopted adopt(ClusterPlan plan) throws IOException, InterruptedException {
+    checkNotEnding();
+    work.store(plan);
+    String nodeFailure = processes.tellNode(plan);
+    if (plan.replicaOn(host()).isEmpty()) {
+      processes.removeReplica();
+    }
+    return new AgentCall.Adopted(work.hasReplica(), processes.replicaRuns(), nodeFailure);
+  }
+
+  /** {@link #end} waits for this, so the next agent finds no replica that is half started. */
+  synchronized void startJoiningReplica(ClusterPlan plan) throws IOException {
+    checkNotEnding();
+    processes.startReplica(plan);
   }
 
   AgentCall.Mounted mount(ClusterPlan plan) {
@@ -294,13 +317,14 @@ final class HostShare {
   /** Moves this host's files to the others, and unmounts. Returns whether both were done. */
   @CanIgnoreReturnValue
   boolean drain() throws IOException, InterruptedException {
-    Process drain =
+    ProcessBuilder command =
         new ProcessBuilder(
                 System.getProperty("regionfs.launcher"), "umount", "--drain", "" + mountPoint())
             .redirectInput(new File("/dev/null"))
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-            .redirectError(ProcessBuilder.Redirect.DISCARD)
-            .start();
+            .redirectError(ProcessBuilder.Redirect.DISCARD);
+    command.environment().put(Agent.FILES_ONLY, "1");
+    Process drain = command.start();
     try {
       return drain.waitFor(DRAIN.toSeconds(), TimeUnit.SECONDS) && drain.exitValue() == 0;
     } finally {

@@ -3,6 +3,7 @@ package io.regionfs.cli.up.agent;
 import io.regionfs.admin.CommandException;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.MountUsers;
+import io.regionfs.posix.ShellWords;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
@@ -28,7 +29,10 @@ record MountProbe(Path mountPoint) {
   /** Without a mount, the empty directory beneath would pass for the cluster's files. */
   void checkMounted() {
     if (!MountTable.now().isRegionFs(mountPoint)) {
-      throw new CommandException(mountPoint + " is not mounted: run 'regionfs up' again");
+      throw new CommandException(
+          mountPoint
+              + " is not mounted: to mount it again, run: "
+              + ShellWords.command("regionfs", "up", mountPoint));
     }
   }
 

@@ -55,6 +55,19 @@ final class PortProbe {
             .formatted(request.ip(), Addresses.DEFAULT_PORT));
   }
 
+  /** For a replica on a member. The node's ports are left out, because it may be restarting. */
+  static String freeAddress(ClusterPlan.Member member) throws IOException {
+    InetAddress address = InetAddress.getByName(member.ip());
+    for (int pair = 0; pair < MOST_PAIRS; pair++) {
+      int port = Addresses.DEFAULT_PORT + 2 * pair;
+      if (port != member.port() && Addresses.pairIsFree(address, port)) {
+        return ClusterPlan.socket(member.ip(), port);
+      }
+    }
+    throw new CommandException(
+        "no free ports at %s from %d on".formatted(member.ip(), Addresses.DEFAULT_PORT));
+  }
+
   private AgentCall.LentToken lend(InetAddress address, int port, AgentCall.Listen request)
       throws IOException {
     FabricRequest verbs = new FabricRequest(FabricRequest.Wish.VERBS, null, Pinning.ALWAYS);

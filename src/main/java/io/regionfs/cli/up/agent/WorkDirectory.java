@@ -12,7 +12,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -67,6 +66,22 @@ public record WorkDirectory(Path path) {
         DEFAULT_PARENT.resolve("regionfs-up-" + user() + "-" + name(mountPoint, "")));
   }
 
+  /** The work directory of the node with this state directory, if {@code up} has started it. */
+  public static Optional<WorkDirectory> ofNode(Path state) {
+    return Optional.ofNullable(state.getParent())
+        .filter(parent -> String.valueOf(parent.getFileName()).startsWith("regionfs-up-"))
+        .map(WorkDirectory::new)
+        .filter(work -> work.node().equals(state) && work.hasPlan());
+  }
+
+  /** Where a member has its work directory, on its own host. */
+  public static WorkDirectory ofMember(ClusterPlan plan, String host) {
+    return new WorkDirectory(
+        Path.of(
+            plan.access().stateDirectory(),
+            "regionfs-up-" + user() + "-" + name(plan.mountPoint(), host)));
+  }
+
   /** The cluster of a note below this parent, or else of a member. Not that of a job. */
   public static Optional<ClusterPlan> knownPlan(Path parent, String mountPoint) throws IOException {
     String glob = ofNote(mountPoint).path.getFileName() + "*";
@@ -82,8 +97,17 @@ public record WorkDirectory(Path path) {
 
   /** The clusters that this host has started, at any mount point. */
   public static List<ClusterPlan> notedPlans() throws IOException {
+    return plansOf("-*-");
+  }
+
+  /** The same with those of which it is a member, unless they have another state directory. */
+  public static List<ClusterPlan> knownPlans() throws IOException {
+    return plansOf("-*");
+  }
+
+  private static List<ClusterPlan> plansOf(String glob) throws IOException {
     List<ClusterPlan> plans = new ArrayList<>();
-    for (Path path : new WorkDirectory(DEFAULT_PARENT).entries("regionfs-up-" + user() + "-*-")) {
+    for (Path path : new WorkDirectory(DEFAULT_PARENT).entries("regionfs-up-" + user() + glob)) {
       WorkDirectory note = new WorkDirectory(path);
       if (note.isOurs()) {
         note.plan().ifPresent(plans::add);
@@ -146,8 +170,9 @@ public record WorkDirectory(Path path) {
   }
 
   private void write(String name, Object value) throws IOException {
-    Path unfinished = Files.writeString(path.resolve(name + ".new"), Json.write(value));
-    Files.move(unfinished, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+    // After a power failure, an empty file would keep the host from returning.
+    DurableFiles.replace(
+        path.resolve(name), Json.write(value).getBytes(StandardCharsets.UTF_8), true);
   }
 
   boolean hasPlan() {
@@ -158,7 +183,7 @@ public record WorkDirectory(Path path) {
     return path.resolve("secret");
   }
 
-  Path node() {
+  public Path node() {
     return path.resolve("node");
   }
 
@@ -179,6 +204,10 @@ public record WorkDirectory(Path path) {
     Path boot = path.resolve(BOOT); // a replica of 0.3.0 has none, and syncs
     return Files.isDirectory(replica())
         && (!Files.exists(boot) || Arrays.equals(Files.readAllBytes(boot), bootId()));
+  }
+
+  void deleteReplica() throws IOException {
+    delete(replica());
   }
 
   private static byte[] bootId() throws IOException {

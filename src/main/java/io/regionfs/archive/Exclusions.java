@@ -1,0 +1,44 @@
+package io.regionfs.archive;
+
+import io.regionfs.posix.NativeText;
+import java.nio.file.FileSystems;
+import java.nio.file.Path;
+import java.nio.file.PathMatcher;
+import java.util.List;
+import java.util.regex.PatternSyntaxException;
+
+/**
+ * Glob patterns for files and directories that are left out. A pattern with a slash matches the
+ * path from the top directory, and any other a name at any depth. A slash at the end is ignored.
+ */
+public final class Exclusions {
+  public static final Exclusions NONE = new Exclusions(List.of());
+
+  private final List<PathMatcher> matchers;
+
+  /**
+   * @throws IllegalArgumentException if a pattern is malformed
+   */
+  public Exclusions(List<String> patterns) {
+    matchers = patterns.stream().map(Exclusions::matcher).toList();
+  }
+
+  private static PathMatcher matcher(String pattern) {
+    String glob = pattern.replaceFirst("/+$", "");
+    String whole = glob.contains("/") ? glob.replaceFirst("^(\\.?/)?", "/") : "**/" + glob;
+    try {
+      return FileSystems.getDefault().getPathMatcher("glob:" + whole.replace("/**/", "{/,/**/}"));
+    } catch (PatternSyntaxException e) {
+      throw new IllegalArgumentException(
+          "'%s' is not a glob pattern: %s".formatted(pattern, e.getDescription()), e);
+    }
+  }
+
+  boolean isEmpty() {
+    return matchers.isEmpty();
+  }
+
+  boolean covers(String name) {
+    return matchers.stream().anyMatch(one -> one.matches(Path.of("/" + NativeText.shown(name))));
+  }
+}

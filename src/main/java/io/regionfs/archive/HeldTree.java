@@ -1,0 +1,165 @@
+package io.regionfs.archive;
+
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.SystemCallException;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Holds the files below a directory open, and follows their changes on request. For one thread. */
+final class HeldTree implements AutoCloseable {
+  private static final int EINVAL = 22;
+  private static final int ELOOP = 40;
+  static final int ESTALE = 116;
+
+  /** What a call gets whose name a program has just removed, or given to another type of file. */
+  private static final Set<Integer> RACES =
+      Set.of(FilesAt.ENOENT, FilesAt.ENOTDIR, EINVAL, ELOOP, ESTALE);
+
+  private final int root;
+  private final Exclusions excluded;
+  private final Workers workers;
+  private final NameFinder finder;
+  private final NavigableMap<String, HeldFile> files = new TreeMap<>();
+
+  /**
+   * What one sweep has found.
+   *
+   * @param grown the former versions of files that have only grown
+   * @param others names that are new, gone or changed in another way
+   */
+  record Changes(Map<HeldFile, HeldFile.Version> grown, NavigableSet<String> others) {
+    Changes() {
+      this(new ConcurrentHashMap<>(), new ConcurrentSkipListSet<>());
+    }
+
+    List<String> names() {
+      return Stream.concat(grown.keySet().stream().map(HeldFile::name), others.stream()).toList();
+    }
+  }
+
+  /**
+   * @param progress gets warnings. Its problems do not count: a sweep fails for those that last
+   */
+  HeldTree(int root, Exclusions excluded, Workers workers, Progress progress) {
+    this.root = root;
+    this.excluded = excluded;
+    this.workers = workers;
+    this.finder = new NameFinder(root, excluded, progress);
+  }
+
+  /** By name. A directory comes before all that is below it. */
+  NavigableMap<String, HeldFile> files() {
+    return Collections.unmodifiableNavigableMap(files);
+  }
+
+  void openAll() throws IOException {
+    Set<String> names = new TreeSet<>();
+    finder.findAll(names::add);
+    open(names);
+  }
+
+  /** Looks at these files again, and for new names in those that are directories. */
+  Changes sweep(Collection<String> names) throws IOException {
+    Changes changes = new Changes();
+    workers.forEach(
+        names.stream().map(files::get).filter(Objects::nonNull).toList(),
+        file -> {
+          try {
+            examine(file, changes);
+          } catch (IOException e) {
+            requireRace(file.name(), e);
+            changes.others.add(file.name());
+          }
+        });
+    open(changes.others);
+    return changes;
+  }
+
+  private void examine(HeldFile file, Changes changes) throws IOException {
+    String name = file.name();
+    if (file.stat().isDirectory()) {
+      finder.findNew(name, files::containsKey, changes.others::add);
+    }
+    FileStat now;
+    try (DeepPath at = DeepPath.of(root, name)) {
+      now = FilesAt.stat(at.directory(), at.path());
+    }
+    if (now.isDirectory() && file.isSameInode(now) && !excluded.isEmpty()) {
+      return; // excluded names change its time too
+    }
+    HeldFile.Change change = file.compare(now);
+    if (change == HeldFile.Change.GROWN) {
+      changes.grown.put(file, file.growTo(now));
+    } else if (change == HeldFile.Change.OTHER || !now.changed().equals(file.stat().changed())) {
+      changes.others.add(name);
+    }
+  }
+
+  /** Holds what has these names now. The name of a directory must precede those below it. */
+  private void open(Set<String> names) throws IOException {
+    Map<String, HeldFile> opened = new ConcurrentHashMap<>();
+    try {
+      workers.forEach(
+          names,
+          name -> {
+            try {
+              opened.put(name, HeldFile.open(root, name));
+            } catch (IOException e) {
+              requireRace(name, e);
+            }
+          });
+    } finally {
+      names.forEach(name -> replace(name, opened.get(name)));
+    }
+  }
+
+  private void replace(String name, @Nullable HeldFile file) {
+    HeldFile former = files.remove(name);
+    if (former != null) {
+      former.close();
+      if (file == null || !former.isSameInode(file.stat())) {
+        Map<String, HeldFile> below = files.subMap(name + '/', name + (char) ('/' + 1));
+        below.values().forEach(HeldFile::close);
+        below.clear();
+      }
+    }
+    if (file != null) {
+      HeldFile parent = files.get(FileNames.parent(name));
+      if (name.isEmpty() || (parent != null && parent.stat().isDirectory())) {
+        files.put(name, file);
+      } else {
+        file.close();
+      }
+    }
+  }
+
+  /** Throws unless a program's change explains the failure. The next sweep finds that change. */
+  static void requireRace(String name, IOException failure) throws IOException {
+    if (failure instanceof SystemCallException call) {
+      if (name.isEmpty() || !RACES.contains(call.errno())) {
+        throw TreeSnapshot.unreadable(name, call);
+      }
+    } else if (!(failure instanceof FileChangedException)) {
+      throw failure;
+    }
+  }
+
+  @Override
+  public void close() {
+    files.values().forEach(HeldFile::close);
+  }
+}

@@ -1,0 +1,194 @@
+package io.regionfs.archive;
+
+import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SystemCallException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of a directory tree at one moment, taken while programs go on changing it.
+ *
+ * <p>If two sweeps over all files agree, the tree was so between them. A large tree is seldom quiet
+ * for that long. So the names that were seen to change are <em>busy</em>: these few are swept until
+ * they agree, between two sweeps of all others. Decision 62 has the reasons and the limits.
+ */
+public final class TreeSnapshot implements AutoCloseable {
+  private static final int EIO = 5;
+  private static final int EMFILE = 24;
+
+  /** A snapshot fails when it has used up both the sweeps and the time. */
+  private static final int LEAST_SWEEPS = 50;
+
+  private static final Duration PATIENCE = Duration.ofSeconds(5);
+
+  /** After so many sweeps with nothing but growth, the files are taken for independent logs. */
+  private static final int MOST_GROWING_SWEEPS = 20;
+
+  private final HeldTree tree;
+  private final Workers workers;
+  private final Progress progress = new Progress();
+  private final Set<String> busy = new HashSet<>();
+  private final List<Member> members = new ArrayList<>();
+  private int sweeps;
+
+  /**
+   * @param contents of a regular file, at the first of its names
+   */
+  public record Member(ArchivedFile file, @Nullable HeldFile contents) {}
+
+  private TreeSnapshot(int root, Exclusions excluded, Workers workers) {
+    this.tree = new HeldTree(root, excluded, workers, progress);
+    this.workers = workers;
+  }
+
+  /**
+   * @param root the directory; the caller closes it
+   * @throws FileChangedException if another attempt may succeed
+   */
+  @MustBeClosed
+  public static TreeSnapshot take(int root, Exclusions excluded, Workers workers)
+      throws IOException {
+    TreeSnapshot snapshot = new TreeSnapshot(root, excluded, workers);
+    try {
+      snapshot.tree.openAll();
+      snapshot.sumAhead();
+      snapshot.findMoment();
+      snapshot.describe();
+      return snapshot;
+    } catch (IOException | RuntimeException e) {
+      snapshot.close();
+      throw e;
+    }
+  }
+
+  /** Bytes that are the same before and after the moment are right, whatever the times say. */
+  private void sumAhead() throws IOException {
+    workers.forEach(
+        firstNames().values(),
+        file -> {
+          try {
+            file.sum();
+          } catch (IOException e) {
+            HeldTree.requireRace(file.name(), e);
+          }
+        });
+  }
+
+  private Map<FileIdentity, HeldFile> firstNames() {
+    Map<FileIdentity, HeldFile> first = new HashMap<>();
+    tree.files().values().forEach(file -> first.putIfAbsent(FileIdentity.of(file.stat()), file));
+    return first;
+  }
+
+  private void findMoment() throws IOException {
+    long deadline = System.nanoTime() + PATIENCE.toNanos();
+    List<String> quiet;
+    do {
+      sweepBusyNames(deadline);
+      quiet = tree.files().keySet().stream().filter(name -> !busy.contains(name)).toList();
+    } while (!sweep(quiet, deadline).names().isEmpty());
+  }
+
+  /**
+   * Files that keep growing get their sizes from a sweep before and after which nothing else has
+   * changed. A further sweep shows that none of them was finished then, which a line in another one
+   * could claim.
+   */
+  private void sweepBusyNames(long deadline) throws IOException {
+    Map<HeldFile, HeldFile.Version> earlier = Map.of();
+    int growingSweeps = 0;
+    while (true) {
+      HeldTree.Changes changes = sweep(busy, deadline);
+      if (changes.names().isEmpty()) {
+        return;
+      }
+      growingSweeps = changes.others().isEmpty() ? growingSweeps + 1 : 0;
+      boolean allGoOn = changes.grown().keySet().containsAll(earlier.keySet());
+      if (growingSweeps >= (allGoOn ? 3 : MOST_GROWING_SWEEPS)) {
+        changes.grown().forEach(HeldFile::revertTo);
+        earlier.forEach(HeldFile::revertTo);
+        return;
+      }
+      earlier = changes.grown();
+    }
+  }
+
+  private HeldTree.Changes sweep(Collection<String> names, long deadline) throws IOException {
+    HeldTree.Changes changes = tree.sweep(names);
+    busy.addAll(changes.names());
+    changes.others().forEach(name -> busy.add(FileNames.parent(name)));
+    busy.retainAll(tree.files().keySet());
+    if (!changes.others().isEmpty()
+        && ++sweeps > LEAST_SWEEPS
+        && System.nanoTime() - deadline > 0) {
+      throw new FileChangedException(changes.others().last(), "keeps changing");
+    }
+    return changes;
+  }
+
+  private void describe() throws IOException {
+    Map<FileIdentity, HeldFile> firstNames = firstNames();
+    workers.forEach(
+        firstNames.values(),
+        file -> {
+          try {
+            file.sumRest();
+          } catch (SystemCallException e) {
+            throw unreadable(file.name(), e);
+          }
+        });
+    StripedDirectories striped = new StripedDirectories();
+    for (HeldFile held : tree.files().values()) {
+      ArchivedFile file = striped.mark(held.described());
+      String first = firstNames.getOrDefault(FileIdentity.of(held.stat()), held).name();
+      if (file.type() == FileStat.SOCKET) {
+        progress.warning(file.name(), "it is a socket, and is left out");
+      } else if (file.isDirectory() || first.equals(file.name())) {
+        members.add(new Member(file, file.isFile() ? held : null));
+      } else {
+        members.add(new Member(file.linkedTo(first), null));
+        held.close();
+      }
+    }
+  }
+
+  static IOException unreadable(String name, SystemCallException cause) {
+    String remedy =
+        switch (cause.errno()) {
+          case EIO ->
+              ": if its host is lost, remove what 'regionfs find --lost' lists, or replace it by 'regionfs load --overwrite'";
+          case EMFILE -> ": all files are open at once, so raise 'ulimit -Hn' above their number";
+          case HeldTree.ESTALE ->
+              ": it was probably removed while this host was cut off: persist again";
+          default -> "";
+        };
+    String shown = name.isEmpty() ? "the directory" : NativeText.shown(name);
+    return new IOException(shown + " cannot be read: " + cause.getMessage() + remedy, cause);
+  }
+
+  /** Sorted by name. The first is the directory itself. */
+  public List<Member> members() {
+    return Collections.unmodifiableList(members);
+  }
+
+  /** About what is left out. */
+  public List<Progress.Warning> warnings() {
+    return progress.warnings();
+  }
+
+  @Override
+  public void close() {
+    tree.close();
+  }
+}

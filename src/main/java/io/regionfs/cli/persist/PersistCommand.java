@@ -1,0 +1,159 @@
+package io.regionfs.cli.persist;
+
+import io.regionfs.admin.Json;
+import io.regionfs.archive.Exclusions;
+import io.regionfs.cli.bucket.BucketOptions;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.model.UserInput;
+import io.regionfs.persist.Persister;
+import io.regionfs.persist.Target;
+import io.regionfs.posix.MountTable;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jline.utils.Signals;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Writes generations of a directory to a target. */
+@Command(
+    name = "persist",
+    sortOptions = false,
+    description = {
+      "Copy a directory that is in use to a disk or a bucket.",
+      "%nWrites a generation: the state of DIR at one moment, as a crash could have left it."
+          + " Programs do not wait for it, and unchanged files are not sent again. The command"
+          + " returns when the generation is safe. 'load' restores it on any cluster.%n"
+    },
+    footer = {
+      "%nExamples:",
+      "  regionfs persist /mnt/regions/checkpoints /backup/run7",
+      "  regionfs persist /mnt/regions/checkpoints /backup/run7 --every 1m --keep 3"
+    })
+public final class PersistCommand implements Callable<Integer> {
+  @Spec private @Nullable CommandSpec spec;
+
+  @Option(
+      names = "--every",
+      paramLabel = "TIME",
+      description =
+          "Go on, and look for changes so often, or at SIGUSR1. SIGINT and SIGTERM end the"
+              + " command after a last generation.")
+  private @Nullable String every;
+
+  @Option(
+      names = "--keep",
+      paramLabel = "N",
+      description = "Delete all but the newest N generations. Default: as before, or 3.")
+  private @Nullable Integer keep;
+
+  @Option(
+      names = "--exclude",
+      paramLabel = "GLOB",
+      description = "Leave out these names, or with a slash these paths in DIR. Can be repeated.")
+  private List<String> excluded = new ArrayList<>();
+
+  @Option(
+      names = "--force",
+      description =
+          "Send all files, even if DIR is empty, or has neither written nor loaded the newest"
+              + " generation. Older generations are then deleted as usual.")
+  private boolean force;
+
+  @Option(names = "--json", description = "Print one JSON object for each generation.")
+  private boolean json;
+
+  @Mixin private final BucketOptions buckets = new BucketOptions();
+
+  @Parameters(index = "0", paramLabel = "DIR", description = "The directory to persist.")
+  private Path directory = Path.of("");
+
+  @Parameters(
+      index = "1",
+      paramLabel = "TARGET",
+      description = "A directory, or s3://BUCKET/PREFIX.")
+  private String target = "";
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    CommandSpec command = Objects.requireNonNull(spec);
+    Persister.Options options;
+    Optional<Duration> interval;
+    try {
+      options = new Persister.Options(keep, new Exclusions(excluded), force, false);
+      interval = Optional.ofNullable(every).map(text -> Schedule.interval("--every", text));
+      if (!Targets.isUrl(target)) {
+        requireApart(UserInput.path(target));
+      }
+    } catch (IllegalArgumentException e) {
+      throw new ParameterException(command.commandLine(), e.getMessage(), e);
+    }
+    Schedule.Output output = new Schedule.Output(this::print, this::warn, "--exclude");
+    try (Target opened = Targets.open(target, buckets, command);
+        Schedule schedule = new Schedule(directory, opened, options, output)) {
+      if (interval.isPresent()) {
+        handleSignals(schedule);
+        schedule.first(interval.get());
+        schedule.repeat(interval.get());
+      }
+      schedule.once();
+    }
+    return 0;
+  }
+
+  private void requireApart(Path given) throws IOException {
+    Path from = directory.toRealPath();
+    Path to = Directories.resolved(given.toAbsolutePath());
+    Path shortLived =
+        MountTable.now()
+            .above(from)
+            .filter(MountTable.Mount::isRegionFs)
+            .map(MountTable.Mount::mountPoint)
+            .orElse(from);
+    if (to.startsWith(shortLived) || from.startsWith(to)) {
+      throw new IllegalArgumentException(
+          "the target %s overlaps %s: give a directory on a disk, or a bucket"
+              .formatted(given, shortLived));
+    }
+  }
+
+  private void handleSignals(Schedule schedule) {
+    AtomicBoolean signalled = new AtomicBoolean();
+    Runnable end =
+        () -> {
+          if (signalled.getAndSet(true)) {
+            warn("interrupted: the newest changes are not persisted");
+            Runtime.getRuntime().halt(1);
+          }
+          warn("writing a last generation; another signal ends the command at once");
+          schedule.end();
+        };
+    List.of("INT", "TERM", "HUP").forEach(name -> Signals.register(name, end));
+    Signals.register("USR1", schedule::hurry);
+  }
+
+  private void print(Schedule.Report report) {
+    PrintWriter out = Objects.requireNonNull(spec).commandLine().getOut();
+    out.println(json ? Json.write(report) : report.text());
+    out.flush();
+  }
+
+  private void warn(String text) {
+    PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
+    err.println("regionfs persist: " + text);
+    err.flush();
+  }
+}

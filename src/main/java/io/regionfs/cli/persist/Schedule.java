@@ -1,0 +1,264 @@
+package io.regionfs.cli.persist;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.archive.FileChangedException;
+import io.regionfs.archive.Progress;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.model.UserInput;
+import io.regionfs.persist.Manifest;
+import io.regionfs.persist.Persister;
+import io.regionfs.persist.RefusedException;
+import io.regionfs.persist.Restore;
+import io.regionfs.persist.Target;
+import io.regionfs.threads.DaemonThreads;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+
+/**
+ * Persists a directory once or again and again, and tells the user how that goes. Passes run on a
+ * thread of their own, so that a target that hangs is reported too. For one thread at a time,
+ * except {@link #hurry} and {@link #end}.
+ */
+public final class Schedule implements AutoCloseable {
+  private static final Duration LEAST_WARNING_PAUSE = Duration.ofSeconds(10);
+  private static final Duration USUAL_WARNING_PAUSE = Duration.ofMinutes(1);
+  private static final Duration MOST_INTERVAL = Duration.ofDays(365);
+  private static final int MOST_NAMED = 10;
+
+  private final Path directory;
+  private final Target target;
+  private final Persister persister;
+  private final Output output;
+  private final ExecutorService passes = DaemonThreads.pool(1, "regionfs-persist");
+  private final Semaphore wakeUps = new Semaphore(0);
+  private final Set<String> warned = new HashSet<>();
+  private volatile boolean ending;
+
+  /**
+   * @param excludeOption the name that this option has in the command
+   */
+  public record Output(Consumer<Report> reports, Consumer<String> warnings, String excludeOption) {}
+
+  /** What a pass has done. The components are the fields of {@code --json}. */
+  public record Report(
+      String directory,
+      String target,
+      long generation,
+      boolean changed,
+      long files,
+      long bytes,
+      long sentFiles,
+      long sentBytes,
+      double seconds,
+      List<String> growing) {
+    public String text() {
+      String all = Counts.files(files) + ", " + Sizes.format(bytes);
+      if (!changed) {
+        return "%s is unchanged since generation %d of %s: %s"
+            .formatted(directory, generation, target, all);
+      }
+      String some =
+          growing.stream().limit(MOST_NAMED).collect(Collectors.joining(", "))
+              + (growing.size() > MOST_NAMED ? ", …" : "");
+      return "Persisted %s as generation %d of %s: %s; sent %s, %s in %.1f s%s"
+          .formatted(
+              directory,
+              generation,
+              target,
+              all,
+              Counts.files(sentFiles),
+              Sizes.format(sentBytes),
+              seconds,
+              growing.isEmpty() ? "" : "; still growing: " + some);
+    }
+  }
+
+  /** The caller closes the target. */
+  public Schedule(Path directory, Target target, Persister.Options options, Output output) {
+    this.directory = directory;
+    this.target = target;
+    this.persister = new Persister(directory, target, options);
+    this.output = output;
+  }
+
+  /** Reads the value of an option. */
+  public static Duration interval(String option, String text) {
+    Duration interval = UserInput.time(option, text, ChronoUnit.SECONDS);
+    if (interval.compareTo(MOST_INTERVAL) > 0 || interval.toMillis() <= 0) {
+      throw new IllegalArgumentException(
+          option + " takes a time above 0 and up to a year, such as 1m");
+    }
+    return interval;
+  }
+
+  /**
+   * Returns when the present state is safe.
+   *
+   * @throws CommandException with the failure as its cause
+   */
+  public void once() throws InterruptedException {
+    output.reports.accept(pass(USUAL_WARNING_PAUSE, "not finished yet"));
+  }
+
+  public void onLoaded(Restore restore) throws IOException {
+    persister.onLoaded(restore);
+  }
+
+  /** The pass before {@link #repeat}. Throws unless the job's next changes may cure its failure. */
+  void first(Duration interval) throws InterruptedException {
+    try {
+      output.reports.accept(pass(interval));
+    } catch (CommandException e) {
+      if (!(e.getCause() instanceof FileChangedException) && !isEmptyDirectory(e)) {
+        throw e;
+      }
+      output.warnings.accept("warning: " + e.getMessage());
+    }
+  }
+
+  /** Begins a pass after each interval, until {@link #end} is called. Failures are warnings. */
+  public void repeat(Duration interval) throws InterruptedException {
+    long start = System.nanoTime();
+    boolean hasFailed = false;
+    while (true) {
+      boolean isAsked =
+          wakeUps.tryAcquire(start + interval.toNanos() - System.nanoTime(), TimeUnit.NANOSECONDS);
+      wakeUps.drainPermits();
+      if (ending) {
+        return;
+      }
+      start = System.nanoTime();
+      try {
+        Report report = pass(interval);
+        if (report.changed || hasFailed || isAsked) {
+          output.reports.accept(report);
+        }
+        hasFailed = false;
+      } catch (CommandException e) {
+        hasFailed = true;
+        output.warnings.accept("warning: " + e.getMessage());
+      }
+    }
+  }
+
+  /** Whether a pass has failed only because there are no files. */
+  public static boolean isEmptyDirectory(CommandException failure) {
+    return failure.getCause() instanceof RefusedException refusal && refusal.isEmpty();
+  }
+
+  /** Has {@link #repeat} begin the next pass without waiting. */
+  public void hurry() {
+    wakeUps.release();
+  }
+
+  /** Has {@link #repeat} return after the pass that is running. */
+  public void end() {
+    ending = true;
+    hurry();
+  }
+
+  private Report pass(Duration interval) throws InterruptedException {
+    return pass(Collections.max(List.of(interval, LEAST_WARNING_PAUSE)), "warning: falling behind");
+  }
+
+  private Report pass(Duration late, String lateness) throws InterruptedException {
+    long start = System.nanoTime();
+    Progress sent = new Progress();
+    Future<Persister.Outcome> running = passes.submit(() -> persister.persist(sent));
+    while (true) {
+      try {
+        return report(running.get(late.toNanos(), TimeUnit.NANOSECONDS), sent, start);
+      } catch (TimeoutException e) {
+        String time = text(Duration.ofNanos(System.nanoTime() - start));
+        output.warnings.accept(
+            "%s: sent %s of %s to %s in %s%s"
+                .formatted(lateness, Sizes.format(sent.bytes()), directory, target, time, age()));
+      } catch (ExecutionException e) {
+        Throwable cause = Objects.requireNonNull(e.getCause());
+        throw new CommandException(
+            "%s was not persisted to %s: %s%s".formatted(directory, target, reason(cause), age()),
+            cause);
+      }
+    }
+  }
+
+  private String reason(Throwable failure) {
+    if (failure instanceof FileChangedException) {
+      return "%s: leave it out with %s, or have the program write a new file and rename it"
+          .formatted(failure.getMessage(), output.excludeOption);
+    }
+    return failure instanceof IOException io
+        ? Directories.explain(io)
+        : "internal error: " + failure;
+  }
+
+  private Report report(Persister.Outcome outcome, Progress sent, long start) {
+    outcome.warnings().stream()
+        .map(Progress.Warning::text)
+        .filter(warned::add)
+        .forEach(output.warnings);
+    outcome
+        .pruningFailure()
+        .map(failure -> "warning: %s was not pruned: %s".formatted(target, reason(failure)))
+        .ifPresent(output.warnings);
+    Manifest manifest = outcome.manifest();
+    return new Report(
+        directory.toString(),
+        target.toString(),
+        manifest.generation(),
+        outcome.isNew(),
+        manifest.files().size(),
+        manifest.bytes(),
+        sent.files(),
+        sent.bytes(),
+        (System.nanoTime() - start) / 1e9,
+        manifest.growing());
+  }
+
+  private String age() {
+    return persister
+        .last()
+        .map(
+            last ->
+                " (the last generation, %d, is %s old)".formatted(last.generation(), ageOf(last)))
+        .orElse("");
+  }
+
+  public static String ageOf(Manifest manifest) {
+    return text(Duration.between(manifest.header().time(), Instant.now()));
+  }
+
+  private static String text(Duration time) {
+    if (time.toMinutes() < 2) {
+      return Math.max(0, time.toSeconds()) + " s";
+    }
+    if (time.toHours() < 2) {
+      return time.toMinutes() + " min";
+    }
+    return time.toDays() < 2 ? time.toHours() + " h" : time.toDays() + " days";
+  }
+
+  @Override
+  public void close() {
+    passes.shutdownNow();
+    persister.close();
+  }
+}

@@ -1,0 +1,110 @@
+package io.regionfs.cli.up;
+
+import io.regionfs.admin.Program;
+import io.regionfs.archive.Exclusions;
+import io.regionfs.cli.bucket.BucketOptions;
+import io.regionfs.cli.persist.Schedule;
+import io.regionfs.cli.persist.Targets;
+import io.regionfs.model.UserInput;
+import io.regionfs.persist.Persister;
+import io.regionfs.persist.Target;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The options of {@code run} for directories that outlive its cluster. */
+final class PersistOptions {
+  static final String EXCLUDE = "--persist-exclude";
+
+  @Option(
+      names = "--persist",
+      paramLabel = "SUBDIR=TARGET",
+      description =
+          "Load the newest generation of TARGET into this directory of the filesystem, and"
+              + " persist it during and after the command: see 'regionfs persist'. Can be repeated.")
+  private List<String> pairs = new ArrayList<>();
+
+  @Option(
+      names = "--persist-every",
+      paramLabel = "TIME",
+      description = "Look for changes so often. Default: 1m.")
+  private @Nullable String every;
+
+  @Option(
+      names = "--persist-keep",
+      paramLabel = "N",
+      description = "Keep so many generations. Default: as before, or 3.")
+  private @Nullable Integer keep;
+
+  @Option(
+      names = EXCLUDE,
+      paramLabel = "GLOB",
+      description = "Do not persist these names or paths. Can be repeated.")
+  private List<String> excluded = new ArrayList<>();
+
+  @Mixin private final BucketOptions buckets = new BucketOptions();
+
+  /**
+   * @param targets by directory
+   */
+  record Plan(Map<Path, String> targets, Duration interval, Persister.Options options) {}
+
+  /**
+   * @throws IllegalArgumentException for what is wrong, before any host is asked
+   */
+  Plan plan(String mountPoint) {
+    if (pairs.isEmpty()
+        && (every != null
+            || keep != null
+            || !excluded.isEmpty()
+            || !buckets.arguments().isEmpty())) {
+      throw new IllegalArgumentException(
+          "the options for generations and buckets need --persist SUBDIR=TARGET");
+    }
+    Map<Path, String> targets = new LinkedHashMap<>();
+    pairs.forEach(pair -> add(pair, mountPoint, targets));
+    return new Plan(
+        targets,
+        Schedule.interval("--persist-every", every == null ? "1m" : every),
+        new Persister.Options(keep, new Exclusions(excluded), false, true));
+  }
+
+  private static void add(String pair, String mountPoint, Map<Path, String> targets) {
+    String[] parts = pair.split("=", 2);
+    Path directory = Path.of(mountPoint).resolve(parts[0]).normalize();
+    if (parts.length < 2 || parts[0].isEmpty() || !directory.startsWith(mountPoint)) {
+      throw new IllegalArgumentException(
+          "--persist takes a directory in %s and a target, such as checkpoints=s3://runs/7"
+              .formatted(mountPoint));
+    }
+    String target =
+        Targets.isUrl(parts[1])
+            ? parts[1].replaceFirst("(?<=[^:/])/+$", "")
+            : Staging.directory("--persist", UserInput.path(parts[1]), mountPoint).toString();
+    if (targets.containsValue(target)
+        || targets.keySet().stream()
+            .anyMatch(other -> other.startsWith(directory) || directory.startsWith(other))) {
+      throw new IllegalArgumentException(
+          "each --persist needs a directory and a target of its own");
+    }
+    targets.put(directory, target);
+  }
+
+  BucketOptions buckets() {
+    return buckets;
+  }
+
+  /** The command that persists a directory once, with these options. */
+  String command(Path directory, Target target) {
+    List<Object> words = new ArrayList<>(List.of("persist", directory, target.toString()));
+    excluded.forEach(pattern -> words.addAll(List.of("--exclude", pattern)));
+    words.addAll(buckets.arguments());
+    return Program.command(words.toArray());
+  }
+}

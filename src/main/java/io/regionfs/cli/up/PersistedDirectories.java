@@ -1,0 +1,165 @@
+package io.regionfs.cli.up;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.archive.Progress;
+import io.regionfs.cli.persist.Schedule;
+import io.regionfs.cli.persist.Targets;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.persist.Generation;
+import io.regionfs.persist.Manifest;
+import io.regionfs.persist.Restore;
+import io.regionfs.persist.Target;
+import io.regionfs.threads.DaemonThreads;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import picocli.CommandLine.Model.CommandSpec;
+
+/**
+ * The directories of {@code run --persist}. Each has a thread while the command runs. For one
+ * thread at a time, except {@link #hurry}.
+ */
+final class PersistedDirectories implements AutoCloseable {
+  private final PersistOptions options;
+  private final PersistOptions.Plan plan;
+  private final CommandSpec command;
+  private final List<Directory> directories = new CopyOnWriteArrayList<>();
+  private final List<Thread> threads = new ArrayList<>();
+  private final Set<Directory> unsaved = ConcurrentHashMap.newKeySet();
+
+  private record Directory(Path path, Target target, Schedule schedule) {}
+
+  /**
+   * @throws IllegalArgumentException if the options are wrong
+   */
+  PersistedDirectories(PersistOptions options, String mountPoint, CommandSpec command) {
+    this.options = options;
+    this.plan = options.plan(mountPoint);
+    this.command = command;
+  }
+
+  boolean isEmpty() {
+    return plan.targets().isEmpty();
+  }
+
+  /** Fails for a wrong target before any host is started. */
+  void openTargets() throws IOException {
+    Schedule.Output output =
+        new Schedule.Output(report -> say(report.text()), this::say, PersistOptions.EXCLUDE);
+    for (Map.Entry<Path, String> pair : plan.targets().entrySet()) {
+      Target target = Targets.open(pair.getValue(), options.buckets(), command);
+      Schedule schedule = new Schedule(pair.getKey(), target, plan.options(), output);
+      directories.add(new Directory(pair.getKey(), target, schedule));
+      var unused = Generation.numbers(target);
+    }
+  }
+
+  /**
+   * Restores all directories, and begins to persist them.
+   *
+   * @throws CommandException if the command must not start
+   */
+  void start() throws InterruptedException {
+    for (Directory directory : directories) {
+      try {
+        restore(directory);
+      } catch (IOException e) {
+        throw new CommandException(
+            "the command was not started, as %s was not loaded: %s"
+                .formatted(directory.target, Directories.explain(e)),
+            e);
+      }
+    }
+    unsaved.addAll(directories);
+    directories.forEach(one -> threads.add(DaemonThreads.start(() -> persist(one), "persist")));
+  }
+
+  private void restore(Directory directory) throws IOException, InterruptedException {
+    Optional<Restore> restore = Restore.of(directory.target, OptionalLong.empty());
+    if (restore.isEmpty()) {
+      say(directory.target + " has no generations yet");
+      if (!Files.isDirectory(directory.path)) {
+        Files.createDirectories(directory.path);
+      }
+      directory.schedule.once(); // shows that the target can be written
+      return;
+    }
+    Manifest manifest = restore.get().manifest();
+    say(
+        "loading generation %d of %s, which is %s old: %s, %s"
+            .formatted(
+                manifest.generation(),
+                directory.target,
+                Schedule.ageOf(manifest),
+                Counts.files(manifest.files().size()),
+                Sizes.format(manifest.bytes())));
+    Progress progress = new Progress();
+    restore.get().load(directory.path, true, progress); // it is newer than a stage-in
+    progress.warnings().forEach(warning -> say(warning.text()));
+    progress.problems().forEach(problem -> say(problem.file() + ": " + problem.reason()));
+    if (!progress.problems().isEmpty()) {
+      throw new IOException(
+          "see the lines above; to go on from the generation before, remove %s/%s"
+              .formatted(directory.target, manifest.key()));
+    }
+    directory.schedule.onLoaded(restore.get());
+  }
+
+  private void persist(Directory directory) {
+    try {
+      directory.schedule.repeat(plan.interval());
+      directory.schedule.once();
+      unsaved.remove(directory);
+    } catch (CommandException e) {
+      say(String.valueOf(e.getMessage()));
+      if (Schedule.isEmptyDirectory(e)) {
+        unsaved.remove(directory);
+      }
+    } catch (InterruptedException e) {
+      return; // 'run' is ending, and has said why
+    }
+  }
+
+  /** Persists now, as a batch system has warned. */
+  void hurry() {
+    directories.forEach(directory -> directory.schedule.hurry());
+  }
+
+  /** Persists once more. Returns whether all directories are safe. */
+  boolean finish() throws InterruptedException {
+    directories.forEach(directory -> directory.schedule.end());
+    for (Thread thread : threads) {
+      thread.join();
+    }
+    return unsaved.isEmpty();
+  }
+
+  /** The commands that persist what {@link #finish} has not. */
+  List<String> remedies() {
+    return unsaved.stream().map(one -> options.command(one.path, one.target)).toList();
+  }
+
+  /** A {@link Reporter} is for one thread. */
+  private void say(String text) {
+    new Reporter(command).say(text);
+  }
+
+  @Override
+  public void close() throws IOException {
+    threads.forEach(Thread::interrupt);
+    for (Directory directory : directories) {
+      directory.schedule.close();
+      directory.target.close();
+    }
+  }
+}

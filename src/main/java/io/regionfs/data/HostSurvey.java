@@ -1,0 +1,203 @@
+package io.regionfs.data;
+
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Asks hosts how much memory they have now. The figures in the list of nodes are only hints: they
+ * are up to two seconds old, a new leader has none, and a dead host keeps them until its lease
+ * ends. So they decide who is asked first, but never that a write fails or that a file gets fewer
+ * hosts.
+ *
+ * <p>An interrupt ends each method with EINTR. Safe for use by many threads.
+ */
+public final class HostSurvey {
+  private static final Logger LOG = LoggerFactory.getLogger(HostSurvey.class);
+
+  /** A host that was awaited in vain is asked last, for this multiple of the wait. */
+  private static final int AVOIDED_WAITS = 5;
+
+  private static final Duration PAUSE = Duration.ofMillis(100);
+  private static final Duration WORTH_A_WARNING = Duration.ofSeconds(5);
+  private static final Comparator<ClusterNode> EMPTIEST_FIRST =
+      Comparator.comparingLong(ClusterNode::freeBytes).reversed();
+
+  private final Environment environment;
+  private final Metadata metadata;
+  private final Regions regions;
+  private final Map<NodeId, Long> avoidedUntil = new ConcurrentHashMap<>();
+
+  /**
+   * @param hosts those that have answered, with their present figures, the emptiest first
+   * @param silent those that have not, and may have room
+   */
+  public record Answers(List<ClusterNode> hosts, List<ClusterNode> silent) {
+
+    /** The hosts that take files and fit, the emptiest first. */
+    public List<NodeId> best(int most, Predicate<ClusterNode> fits) {
+      return hosts.stream()
+          .filter(fits.and(ClusterNode::mayTakeFiles))
+          .limit(most)
+          .map(ClusterNode::id)
+          .toList();
+    }
+  }
+
+  public HostSurvey(Environment environment, Metadata metadata, Regions regions) {
+    this.environment = environment;
+    this.metadata = metadata;
+    this.regions = regions;
+  }
+
+  /**
+   * The reported figures of the hosts that may take files and have not just been silent, the
+   * emptiest first. Calls no host.
+   */
+  public List<ClusterNode> hints() {
+    return metadata.recentNodes().stream()
+        .filter(host -> host.mayTakeFiles() && !isAvoided(host))
+        .sorted(EMPTIEST_FIRST)
+        .toList();
+  }
+
+  /**
+   * Finds so many hosts that answer and fit. If the hints are right, that costs one call to each.
+   * There are fewer only if all allowed hosts have refused: it waits for a silent one until that
+   * answers or has lost its lease.
+   *
+   * @throws FsException ETIMEDOUT after {@link Regions#timeout}
+   */
+  public List<NodeId> find(int count, Predicate<ClusterNode> allowed, Predicate<ClusterNode> fits) {
+    long start = environment.nanos();
+    Predicate<Answers> enough = now -> now.best(count, fits).size() == count;
+    Answers answers = ask(hints().stream().filter(allowed).limit(count).toList());
+    if (!enough.test(answers) && !allFit(answers, lenders(allowed), fits)) {
+      answers = askAll(allowed, false);
+    }
+    if (!enough.test(answers)
+        && answers.hosts.stream().anyMatch(host -> host.mayTakeFiles() && !fits.test(host))) {
+      awaitRemovals();
+      answers = askAll(allowed, false);
+    }
+    boolean warned = false;
+    while (!enough.test(answers) && !answers.silent.isEmpty()) {
+      String silent = answers.silent.get(0).name();
+      Duration waited = Duration.ofNanos(environment.nanos() - start);
+      Duration timeout = regions.timeout();
+      if (timeout != null && waited.compareTo(timeout) > 0) {
+        throw new FsException(Errno.ETIMEDOUT, silent + " does not say whether it has room");
+      }
+      if (!warned && waited.compareTo(WORTH_A_WARNING) > 0) {
+        warned = true;
+        LOG.warn("Still waiting for {}: no other host has room", silent);
+      }
+      pause();
+      answers = askAll(allowed, true);
+    }
+    return answers.best(count, fits);
+  }
+
+  /** Whether the cluster just has too few hosts, so that further calls cannot find more. */
+  private static boolean allFit(
+      Answers answers, List<ClusterNode> all, Predicate<ClusterNode> fits) {
+    List<NodeId> found = answers.best(all.size(), fits);
+    return all.stream().allMatch(host -> found.contains(host.id()));
+  }
+
+  /** Asks these hosts once, at the same time. */
+  public Answers ask(List<ClusterNode> hosts) {
+    return ask(hosts, host -> false, false);
+  }
+
+  /**
+   * Asks all allowed hosts once.
+   *
+   * @param insists whether to wait again for those that have just been silent
+   */
+  public Answers askAll(Predicate<ClusterNode> allowed, boolean insists) {
+    return ask(lenders(allowed), host -> !insists && isAvoided(host), false);
+  }
+
+  /**
+   * A removal or a move returns before the backups are freed, and another host may hold back the
+   * file's last close. Has all hosts finish that, so that later answers show the memory.
+   */
+  public void awaitRemovals() {
+    Answers unused = ask(lenders(host -> true), this::isAvoided, true);
+  }
+
+  private Answers ask(
+      List<ClusterNode> hosts, Predicate<ClusterNode> skipped, boolean afterRemovals) {
+    Map<NodeId, ClusterNode> answers = new ConcurrentHashMap<>();
+    List<Runnable> calls = new ArrayList<>();
+    for (ClusterNode host : hosts) {
+      if (!skipped.test(host)) {
+        calls.add(() -> call(host, afterRemovals, answers));
+      }
+    }
+    if (!calls.isEmpty()) {
+      FanOut.run(environment, calls);
+    }
+    checkInterrupt();
+    return new Answers(
+        hosts.stream()
+            .flatMap(host -> Stream.ofNullable(answers.get(host.id())))
+            .sorted(EMPTIEST_FIRST)
+            .toList(),
+        hosts.stream()
+            .filter(host -> host.mayTakeFiles() && !answers.containsKey(host.id()))
+            .toList());
+  }
+
+  private void call(ClusterNode host, boolean afterRemovals, Map<NodeId, ClusterNode> answers) {
+    long start = environment.nanos();
+    ClusterNode answer = regions.askLoad(host, afterRemovals);
+    checkInterrupt();
+    if (answer != null && answer.isLoadKnown()) {
+      answers.put(host.id(), answer);
+      avoidedUntil.remove(host.id());
+    } else {
+      long now = environment.nanos();
+      avoidedUntil.put(host.id(), now + AVOIDED_WAITS * (now - start));
+    }
+  }
+
+  /** From the service, because a host may have just joined or lost its lease. */
+  private List<ClusterNode> lenders(Predicate<ClusterNode> allowed) {
+    metadata.distrustRecentNodes();
+    return metadata.recentNodes().stream().filter(allowed.and(ClusterNode::isLender)).toList();
+  }
+
+  private boolean isAvoided(ClusterNode host) {
+    Long until = avoidedUntil.get(host.id());
+    return until != null && environment.nanos() - until < 0;
+  }
+
+  private void pause() {
+    try {
+      environment.sleep(PAUSE);
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while a host with room is awaited", e);
+    }
+  }
+
+  private static void checkInterrupt() {
+    if (Thread.interrupted()) {
+      throw new FsException(Errno.EINTR, "interrupted while hosts are asked for room");
+    }
+  }
+}

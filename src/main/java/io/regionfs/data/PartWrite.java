@@ -1,0 +1,69 @@
+package io.regionfs.data;
+
+import io.regionfs.data.Parts.Piece;
+import io.regionfs.data.Transfer.Local;
+import io.regionfs.model.Layout;
+import java.util.List;
+
+/** Pieces of one write that belong to the same part. Only other parts have bytes between them. */
+public final class PartWrite {
+  private final Layout layout;
+  private final List<Piece> pieces;
+  private final TransferBuffer source;
+  private final long origin;
+
+  /** Takes the arguments of {@link Region#write}. */
+  public interface PieceWriter {
+    void write(long offset, TransferBuffer source, int position, int length);
+  }
+
+  /**
+   * @param pieces at least one, in ascending order
+   * @param origin the offset in the file that position 0 of the source stands for
+   */
+  PartWrite(Layout layout, List<Piece> pieces, TransferBuffer source, long origin) {
+    this.layout = layout;
+    this.pieces = pieces;
+    this.source = source;
+    this.origin = origin;
+  }
+
+  Layout layout() {
+    return layout;
+  }
+
+  List<Piece> pieces() {
+    return pieces;
+  }
+
+  int part() {
+    return pieces.get(0).part();
+  }
+
+  long offset() {
+    return pieces.get(0).offset();
+  }
+
+  long end() {
+    return pieces.get(pieces.size() - 1).end();
+  }
+
+  int bytes() {
+    return pieces.stream().mapToInt(Piece::length).sum();
+  }
+
+  /** Whether the part has no byte between that offset and the first piece. */
+  boolean follows(long offset) {
+    return layout.nextOffsetIn(part(), offset) == offset();
+  }
+
+  Local local(Piece piece) {
+    return RemoteRegion.local(source, (int) (piece.offset() - origin), piece.length());
+  }
+
+  public void oneByOne(PieceWriter writer) {
+    for (Piece piece : pieces) {
+      writer.write(piece.offset(), source, (int) (piece.offset() - origin), piece.length());
+    }
+  }
+}

@@ -1,0 +1,152 @@
+package io.regionfs.fuse.cache;
+
+import io.regionfs.fuse.protocol.NodeIds;
+import io.regionfs.fuse.protocol.Opcode;
+import io.regionfs.fuse.protocol.Reply;
+import io.regionfs.fuse.protocol.ReplyLayout.Attr;
+import io.regionfs.fuse.protocol.ReplyLayout.AttrOut;
+import io.regionfs.fuse.protocol.ReplyLayout.Entry;
+import io.regionfs.fuse.protocol.Request;
+import io.regionfs.fuse.protocol.RequestLayout.Header;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.LibC;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Function;
+
+/**
+ * A directory in the mount's root that only this process knows. A lookup there gives a descriptor
+ * of any regular file that the kernel has, without privileges. The kernel keeps the directory's
+ * entry, so the way there needs no lock that a program may hold. Thread-safe.
+ */
+public final class HiddenDirectory {
+  private static final InodeId NODE = NodeIds.directorySubstitute(new InodeId(0), 0);
+  private static final long FOR_EVER_SECONDS = Integer.MAX_VALUE;
+  private static final int OWNER_SEARCHES = 0100;
+  private static final int FLAGS = KernelInodes.O_PATH | LibC.O_CLOEXEC;
+
+  private final String name = ".regionfs-" + randomName();
+  private final KernelNotifier notifier;
+  private final Function<InodeId, KernelCacheShard> shards;
+
+  /** The names that are being opened. None is used again, also not by the mount's next process. */
+  private final Map<String, InodeId> files = new ConcurrentHashMap<>();
+
+  /** The names whose entries the kernel is to remove. They would keep an inode and its pages. */
+  private final Set<String> used = ConcurrentHashMap.newKeySet();
+
+  /** The threads that are on their way through the root. */
+  private final Set<Integer> walkers = ConcurrentHashMap.newKeySet();
+
+  HiddenDirectory(KernelNotifier notifier, Function<InodeId, KernelCacheShard> shards) {
+    this.notifier = notifier;
+    this.shards = shards;
+  }
+
+  /** Opens the directory with O_PATH; negative if this fails. */
+  int open(Path mountPoint) {
+    int self = LibC.INSTANCE.gettid();
+    walkers.add(self);
+    try {
+      return LibC.INSTANCE.open(mountPoint.resolve(name).toString(), FLAGS, 0);
+    } finally {
+      walkers.remove(self);
+    }
+  }
+
+  /** Opens a regular file with O_PATH; negative if this fails. */
+  int open(Path mountPoint, InodeId file) {
+    int directory = open(mountPoint);
+    if (directory < 0) {
+      return directory;
+    }
+    String link = randomName();
+    files.put(link, file);
+    String path = "/proc/self/fd/" + directory + "/" + link;
+    int opened = LibC.INSTANCE.open(path, FLAGS, 0);
+    files.remove(link);
+    used.add(link);
+    int unused = LibC.INSTANCE.open(path, FLAGS, 0);
+    used.remove(link);
+    LibC.INSTANCE.close(directory);
+    return opened;
+  }
+
+  private static String randomName() {
+    return Long.toHexString(ThreadLocalRandom.current().nextLong());
+  }
+
+  /** Answers the request if {@link #open} has caused it. */
+  public boolean answers(Request in, Reply out) {
+    boolean lookup = in.length() > Header.BYTES && in.opcode() == Opcode.LOOKUP;
+    if (!lookup && (in.length() < Header.BYTES || in.opcode() != Opcode.GETATTR)) {
+      return false;
+    }
+    InodeId node = in.nodeId();
+    boolean inside = node.equals(NODE);
+    boolean onTheWay =
+        node.equals(InodeId.ROOT)
+            && !walkers.isEmpty()
+            && (lookup ? nameIn(in).equals(name) : walkers.contains(in.thread()));
+    if (!inside && !onTheWay) {
+      return false;
+    }
+    out.begin(in.unique());
+    if (!lookup) {
+      sendAttributes(out, node);
+    } else if (inside) {
+      sendFile(out, nameIn(in));
+    } else {
+      boolean unused = sendEntry(out, NODE, FileType.DIRECTORY, FOR_EVER_SECONDS);
+    }
+    return true;
+  }
+
+  private static String nameIn(Request in) {
+    return new String(in.string(Header.BYTES), StandardCharsets.ISO_8859_1);
+  }
+
+  /** The root's real attributes might have to wait. After the notice the kernel discards these. */
+  private void sendAttributes(Reply out, InodeId directory) {
+    boolean unused = notifier.dropAttributes(directory.value());
+    out.clear(AttrOut.END);
+    put(out, AttrOut.ATTR, directory, FileType.DIRECTORY);
+    unused = out.send(AttrOut.END);
+  }
+
+  private void sendFile(Reply out, String link) {
+    InodeId file = files.get(link);
+    // After the notice the kernel discards the attributes in the answer.
+    if (file == null || !notifier.dropAttributes(file.value())) {
+      // ENOENT removes the entry. For the lookup that follows, it would leave a negative one.
+      out.error(used.remove(link) ? Errno.ENOENT : Errno.EINVAL);
+      return;
+    }
+    boolean unused = shards.apply(file).lookedUp(file.value());
+    if (!sendEntry(out, file, FileType.FILE, 0)) {
+      shards.apply(file).forgotten(file.value(), 1);
+    }
+  }
+
+  private static boolean sendEntry(Reply out, InodeId node, FileType type, long validSeconds) {
+    out.clear(Entry.END);
+    out.int64(Entry.NODE, node.value());
+    out.int64(Entry.ENTRY_VALID, validSeconds);
+    out.int64(Entry.ATTR_VALID, validSeconds);
+    put(out, Entry.ATTR, node, type);
+    return out.send(Entry.END);
+  }
+
+  private static void put(Reply out, int at, InodeId node, FileType type) {
+    out.int64(at + Attr.INODE, node.value());
+    out.int32(at + Attr.MODE, type.modeBits() | OWNER_SEARCHES);
+    out.int32(at + Attr.LINKS, 1);
+    out.int32(at + Attr.UID, LibC.INSTANCE.getuid());
+  }
+}

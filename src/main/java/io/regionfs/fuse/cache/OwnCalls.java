@@ -1,0 +1,178 @@
+package io.regionfs.fuse.cache;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.SystemCallException;
+import io.regionfs.threads.DaemonThreads;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Threads that make system calls on this node's own mount, for a request that waits. Such a call
+ * may need a lock that the request's program holds, so the request's thread cannot make it. The
+ * handlers never let requests of these threads wait for further own calls. Thread-safe.
+ */
+public final class OwnCalls {
+  public static final long UNKNOWN_SIZE = -1;
+
+  private static final int MOST_THREADS = 256;
+
+  private final Executor executor =
+      new ThreadPoolExecutor(
+          0,
+          MOST_THREADS,
+          1,
+          TimeUnit.SECONDS,
+          new SynchronousQueue<>(),
+          DaemonThreads.numbered("fuse-own"));
+  private final Set<Integer> threads = ConcurrentHashMap.newKeySet();
+  private final AtomicInteger inFlight = new AtomicInteger();
+  private volatile @Nullable KernelInodes inodes;
+  private volatile Function<InodeId, Optional<List<Name>>> paths = directory -> Optional.empty();
+
+  OwnCalls() {}
+
+  /**
+   * @param mounted null when the mount is being closed
+   */
+  void reachBy(@Nullable KernelInodes mounted) {
+    inodes = mounted;
+  }
+
+  /**
+   * @param fromRoot gives the names that lead to a node id
+   */
+  public void findDirectoriesBy(Function<InodeId, Optional<List<Name>>> fromRoot) {
+    paths = fromRoot;
+  }
+
+  /** Whether a request comes from one of these threads. */
+  public boolean includes(int thread) {
+    return inFlight.get() > 0 && threads.contains(thread);
+  }
+
+  /** The result is false if the calls cannot be made now. */
+  CompletableFuture<Boolean> start(Predicate<KernelInodes> calls) {
+    inFlight.incrementAndGet();
+    try {
+      return CompletableFuture.supplyAsync(() -> run(calls), executor);
+    } catch (RejectedExecutionException e) {
+      inFlight.decrementAndGet();
+      return CompletableFuture.completedFuture(false);
+    }
+  }
+
+  private boolean run(Predicate<KernelInodes> calls) {
+    int self = LibC.INSTANCE.gettid();
+    threads.add(self);
+    try {
+      KernelInodes mounted = inodes;
+      return mounted != null && calls.test(mounted);
+    } finally {
+      threads.remove(self);
+      inFlight.decrementAndGet();
+    }
+  }
+
+  /** The kernel's size of a regular file, or {@link #UNKNOWN_SIZE}. Waits two seconds at most. */
+  public long sizeOf(InodeId inode) {
+    int file = openFile(inode);
+    if (file < 0) {
+      return UNKNOWN_SIZE;
+    }
+    KernelInodes.Stat known = KernelInodes.known(file);
+    LibC.INSTANCE.close(file);
+    return known.device() != 0 ? known.size() : UNKNOWN_SIZE;
+  }
+
+  /** As {@link KernelInodes#openFile}. Waits two seconds at most. */
+  int openFile(InodeId inode) {
+    CompletableFuture<Integer> opened = new CompletableFuture<>();
+    Predicate<KernelInodes> open =
+        mounted -> {
+          int descriptor = mounted.openFile(inode);
+          if (!opened.complete(descriptor) && descriptor >= 0) {
+            LibC.INSTANCE.close(descriptor);
+          }
+          return true;
+        };
+    var unused = start(open).whenComplete((ran, failure) -> opened.complete(-1));
+    return opened.completeOnTimeout(-1, 2, TimeUnit.SECONDS).join();
+  }
+
+  /** Waits for a result. One that is late counts as false. */
+  static boolean await(Future<Boolean> result, Duration patience) {
+    try {
+      return result.get(patience.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (TimeoutException e) {
+      return false;
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while the kernel's cache was corrected", e);
+    } catch (ExecutionException e) {
+      throw new IllegalStateException("the kernel's cache was not corrected", e);
+    }
+  }
+
+  /**
+   * Opens a directory that the kernel knows, with O_PATH. Only for these threads.
+   *
+   * @return a descriptor, which the caller closes; negative if there is no way to the directory
+   */
+  int openDirectory(KernelInodes mounted, InodeId nodeId) {
+    int byHandle =
+        HostFeatures.ofThisProcess().has(HostFeature.FILE_HANDLES)
+            ? mounted.openByHandle(nodeId)
+            : -1;
+    return byHandle >= 0
+        ? byHandle
+        : paths.apply(nodeId).map(path -> walk(mounted, path)).orElse(-1);
+  }
+
+  private static int walk(KernelInodes mounted, List<Name> path) {
+    int directory = mounted.openRoot();
+    for (int i = 0; i < path.size() && directory >= 0; i++) {
+      int parent = directory;
+      directory = mounted.closeIfForeign(openChild(parent, path.get(i)));
+      LibC.INSTANCE.close(parent);
+    }
+    return directory;
+  }
+
+  /** Returns a descriptor with O_PATH, or the negated errno. */
+  static int openChild(int directory, Name name) {
+    try {
+      String text = new String(name.bytes(), StandardCharsets.ISO_8859_1);
+      return FilesAt.open(directory, text, FilesAt.O_PATH | FilesAt.O_NOFOLLOW, 0);
+    } catch (SystemCallException e) {
+      return -e.errno();
+    }
+  }
+
+  /** The number of threads that may be waiting for the answers to their requests. */
+  int inFlight() {
+    return inFlight.get();
+  }
+}

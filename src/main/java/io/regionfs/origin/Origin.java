@@ -1,0 +1,31 @@
+package io.regionfs.origin;
+
+import io.regionfs.data.ReadSink;
+import io.regionfs.model.InodeId;
+import io.regionfs.proto.CacheRecord;
+import io.regionfs.proto.OriginRead;
+
+/**
+ * What this host can do with the origin of one cache. Any call may block for ever. Safe for use by
+ * many threads.
+ *
+ * <p>Calls fail with ENXIO if this host cannot reach the origin, and with EAGAIN if it may soon.
+ */
+public interface Origin {
+  /** Fails unless this host reaches the origin now. */
+  void check(CacheRecord cache);
+
+  /** For one import. */
+  OriginTree tree(CacheRecord cache);
+
+  /**
+   * Passes a range to the sink. Returns false instead if the origin has another version of the
+   * file, or none. EACCES if the cache's user may not read it.
+   */
+  boolean read(CacheRecord cache, File file, OriginRead range, ReadSink sink);
+
+  /**
+   * @param path as in {@link OriginTree}
+   */
+  record File(InodeId inode, String path, Version version) {}
+}

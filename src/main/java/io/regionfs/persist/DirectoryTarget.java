@@ -1,0 +1,214 @@
+package io.regionfs.persist;
+
+import io.regionfs.posix.DurableFiles;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SystemCallException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileSystemException;
+import java.nio.file.FileVisitResult;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * A target in a directory of any filesystem. The directories that it makes at the top are private,
+ * and all below them follows the umask. So one chmod shares the generations.
+ */
+public final class DirectoryTarget implements Target {
+  private static final int BUFFER_BYTES = 1 << 20;
+  private static final ByteBuffer ZEROS = ByteBuffer.allocate(BUFFER_BYTES);
+  private static final ThreadLocal<ByteBuffer> BUFFER =
+      ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(BUFFER_BYTES));
+  private static final Pattern UNFINISHED = Pattern.compile("(.*)\\.regionfs-\\p{XDigit}{16}");
+
+  private final Path top;
+
+  /** Directories with new entries. */
+  private final Set<Path> unsynced = ConcurrentHashMap.newKeySet();
+
+  /** The directory is made by the first write. */
+  public DirectoryTarget(Path top) {
+    this.top = top.toAbsolutePath();
+  }
+
+  @Override
+  public Map<String, Long> list(String directory) throws IOException {
+    Map<String, Long> sizes = new HashMap<>();
+    Files.walkFileTree(
+        top.resolve(directory).resolve("."),
+        new SimpleFileVisitor<>() {
+          @Override
+          public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
+            if (attributes.isRegularFile()) {
+              sizes.put(top.relativize(file).normalize().toString(), attributes.size());
+            }
+            return FileVisitResult.CONTINUE;
+          }
+
+          @Override
+          public FileVisitResult visitFileFailed(Path file, IOException e) throws IOException {
+            if (e instanceof NoSuchFileException) {
+              return FileVisitResult.CONTINUE;
+            }
+            throw e;
+          }
+        });
+    return sizes;
+  }
+
+  @Override
+  public InputStream open(String key) throws IOException {
+    return Files.newInputStream(top.resolve(key), LinkOption.NOFOLLOW_LINKS);
+  }
+
+  @Override
+  public void write(String key, long size, Source source) throws IOException {
+    ByteBuffer buffer = BUFFER.get();
+    try (FileChannel out =
+        FileChannel.open(prepare(key), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
+      for (long at = 0; at < size; at += BUFFER_BYTES) {
+        source.fill(buffer.clear().limit((int) Math.min(BUFFER_BYTES, size - at)));
+        boolean isHole = buffer.flip().equals(ZEROS) && at + BUFFER_BYTES < size;
+        while (!isHole && buffer.hasRemaining()) {
+          out.write(buffer, at + buffer.position());
+        }
+      }
+      out.force(true);
+    }
+  }
+
+  /** Makes the directories above a key. */
+  private Path prepare(String key) throws IOException {
+    Path file = top.resolve(key);
+    makeParent(file);
+    return file;
+  }
+
+  private void makeParent(Path file) throws IOException {
+    Path directory = Objects.requireNonNull(file.getParent());
+    if (!Files.isDirectory(directory)) {
+      makeParent(directory);
+      String mode = top.equals(directory.getParent()) ? "rwx------" : "rwxrwxrwx";
+      Files.createDirectories(
+          directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(mode)));
+    }
+    unsynced.add(directory);
+  }
+
+  @Override
+  public boolean hasLinks() {
+    return true;
+  }
+
+  @Override
+  public boolean link(String existing, String key) throws IOException {
+    Path link = prepare(key);
+    try {
+      Files.createLink(link, top.resolve(existing));
+      return true;
+    } catch (NoSuchFileException e) {
+      throw e;
+    } catch (FileSystemException e) {
+      return false; // filesystems without hard links give many different errors
+    }
+  }
+
+  @Override
+  public boolean create(String key, byte[] content) throws IOException {
+    String unfinished = key + ".regionfs-" + Keys.random();
+    ByteBuffer bytes = ByteBuffer.wrap(content);
+    try {
+      write(
+          unfinished,
+          content.length,
+          into -> into.put(bytes.limit(bytes.position() + into.remaining())));
+      syncDirectories();
+      String from = NativeText.of(top.resolve(unfinished));
+      FilesAt.rename(
+          FilesAt.AT_FDCWD, from, FilesAt.AT_FDCWD, NativeText.of(top.resolve(key)), false);
+      DurableFiles.sync(top.resolve(key).resolveSibling(""));
+      return true;
+    } catch (SystemCallException e) {
+      if (e.errno() == FilesAt.EEXIST) {
+        return false;
+      }
+      throw e;
+    } finally {
+      Files.deleteIfExists(top.resolve(unfinished));
+    }
+  }
+
+  private synchronized void syncDirectories() throws IOException {
+    for (Path directory : List.copyOf(unsynced)) {
+      if (Files.isReadable(directory)) { // it may have been pruned
+        DurableFiles.sync(directory);
+      }
+      unsynced.remove(directory);
+    }
+  }
+
+  @Override
+  public void delete(String key) throws IOException {
+    Files.deleteIfExists(top.resolve(key));
+    deleteEmptyParents(key);
+  }
+
+  /** Those at the top stay, with their modes. */
+  private void deleteEmptyParents(String key) throws IOException {
+    try {
+      for (Path at = Path.of(key).getParent();
+          at != null && at.getNameCount() > 1;
+          at = at.getParent()) {
+        if (Files.isDirectory(top.resolve(at), LinkOption.NOFOLLOW_LINKS)) {
+          Files.deleteIfExists(top.resolve(at));
+        }
+      }
+    } catch (DirectoryNotEmptyException e) {
+      return; // it goes with its last file
+    }
+  }
+
+  @Override
+  public void abortWrite(String key, long size) throws IOException {
+    deleteEmptyParents(key);
+  }
+
+  @Override
+  public void abortCreates(Predicate<String> keys) throws IOException {
+    for (String directory : List.of(Keys.MANIFESTS, Keys.PLANS)) {
+      for (String key : list(directory).keySet()) {
+        Matcher unfinished = UNFINISHED.matcher(key);
+        if (unfinished.matches() && keys.test(unfinished.group(1))) {
+          delete(key);
+        }
+      }
+    }
+  }
+
+  @Override
+  public void close() {}
+
+  @Override
+  public String toString() {
+    return top.toString();
+  }
+}

@@ -1,0 +1,140 @@
+package io.regionfs.persist;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.posix.DurableFiles;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SystemCallException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Optional;
+
+/**
+ * Extended attributes of a directory that say which generations it has written or loaded. Only such
+ * a directory may continue a target. Each value begins with the directory's inode number, so that
+ * it does not count on a copy.
+ */
+final class Lineage implements AutoCloseable {
+  private static final String PREFIX = "user.regionfs-persist.";
+
+  /** The id is in the name, so that two processes that choose one at once both keep theirs. */
+  private static final String ID = PREFIX + "id.";
+
+  private static final String LOADED = PREFIX + "loaded";
+  private static final String UNFINISHED = "unfinished";
+  private static final int OWNER_WRITES = 0200;
+
+  private final Path path;
+  private final int directory;
+
+  @MustBeClosed
+  Lineage(Path path) throws SystemCallException {
+    this.path = path;
+    this.directory = FilesAt.openDirectory(NativeText.of(path));
+  }
+
+  static boolean isMark(String attribute) {
+    return attribute.startsWith(PREFIX);
+  }
+
+  /** The descriptor. The path may lead elsewhere by now. */
+  int directory() {
+    return directory;
+  }
+
+  /** The id for manifests. The first call chooses it. */
+  String id() throws IOException {
+    for (String attribute : FilesAt.xattrNames(directory, ".")) {
+      if (attribute.startsWith(ID) && has(attribute, "")) {
+        return attribute.substring(ID.length());
+      }
+    }
+    String id = Keys.random();
+    set(ID + id, "");
+    return id;
+  }
+
+  boolean hasWrittenOrLoaded(Generation newest) throws IOException {
+    Optional<Manifest> manifest = newest.manifest();
+    return has(LOADED, newest.fingerprint())
+        || (manifest.isPresent() && has(ID + manifest.get().header().source(), ""));
+  }
+
+  boolean isHalfLoaded() throws IOException {
+    return has(LOADED, UNFINISHED);
+  }
+
+  /** Returns false if the directory cannot have marks, so that it cannot be persisted either. */
+  boolean beginLoad() throws IOException {
+    try {
+      write(LOADED, UNFINISHED);
+      return true;
+    } catch (SystemCallException e) {
+      if (FilesAt.xattrNames(directory, ".").stream().anyMatch(Lineage::isMark)) {
+        throw unmarked(e);
+      }
+      return false;
+    }
+  }
+
+  /**
+   * @param newest of the target when the load began, even if the user has chosen an older one
+   */
+  void finishLoad(Generation newest) throws IOException {
+    set(LOADED, newest.fingerprint());
+  }
+
+  void forgetLoad() throws IOException {
+    set(LOADED, "");
+  }
+
+  private boolean has(String attribute, String text) throws IOException {
+    return Arrays.equals(FilesAt.xattr(directory, ".", attribute), value(text));
+  }
+
+  private void set(String attribute, String text) throws IOException {
+    try {
+      write(attribute, text);
+      DurableFiles.sync(path); // a delegated directory could lose the change with its host
+    } catch (SystemCallException e) {
+      throw unmarked(e);
+    }
+  }
+
+  /** Even the owner needs the permission to write, which a loaded directory may lack. */
+  private void write(String attribute, String text) throws SystemCallException {
+    FileStat stat = FilesAt.stat(directory, "");
+    boolean isReadOnly = stat.uid() == LibC.INSTANCE.getuid() && (stat.mode() & OWNER_WRITES) == 0;
+    if (isReadOnly) {
+      FilesAt.setMode(directory, ".", stat.mode() | OWNER_WRITES);
+    }
+    try {
+      FilesAt.setXattr(directory, ".", attribute, value(text));
+    } finally {
+      if (isReadOnly) {
+        FilesAt.setMode(directory, ".", stat.mode());
+      }
+    }
+  }
+
+  private IOException unmarked(SystemCallException cause) {
+    return new IOException(
+        "cannot set an extended attribute on %s: %s: use a writable directory of your own in RegionFS"
+            .formatted(path, cause.getMessage()),
+        cause);
+  }
+
+  private byte[] value(String text) throws SystemCallException {
+    return (FilesAt.stat(directory, "").inode() + ":" + text).getBytes(UTF_8);
+  }
+
+  @Override
+  public void close() {
+    LibC.INSTANCE.close(directory);
+  }
+}

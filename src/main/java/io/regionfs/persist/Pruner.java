@@ -1,0 +1,107 @@
+package io.regionfs.persist;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.regionfs.archive.Workers;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * Deletes old generations, and what failed passes have left. It deletes a file only if a plan names
+ * it. A pass for a generation that exists can no longer succeed, and a pass for a later one needs
+ * only its own files and those of the newest generation. So pruning needs no lock and no clock.
+ */
+record Pruner(Target target, Workers workers) {
+  private static final Pattern PLANNED = Pattern.compile("(?m)^(\\d{1,18}) (.+)$");
+
+  /** Keeps this generation, all later ones, and {@code keep - 1} earlier ones. */
+  void prune(Manifest newest, int keep) throws IOException {
+    Set<String> needed = new HashSet<>();
+    newest.files().forEach(entry -> needed.add(entry.key()));
+    int kept = 1;
+    for (long number :
+        Generation.numbers(target).headSet(newest.generation(), false).descendingSet()) {
+      Generation older = Generation.read(target, number).orElse(null);
+      if (older == null) {
+        continue;
+      }
+      if (kept < keep) {
+        Manifest manifest =
+            older
+                .manifest()
+                .orElseThrow(
+                    () ->
+                        new IOException(
+                            older.problem()
+                                + ": remove it, or wait until newer generations displace it"));
+        manifest.files().forEach(entry -> needed.add(entry.key()));
+        kept++;
+      } else if (older.hasMark()) {
+        target.delete(Keys.manifest(number));
+      }
+    }
+    deleteExcept(
+        needed, key -> Keys.generationOf(key).orElse(Long.MAX_VALUE) <= newest.generation());
+  }
+
+  /**
+   * @param ended whether a key is of a pass that will write no manifest any more
+   */
+  void deleteExcept(Set<String> needed, Predicate<String> ended) throws IOException {
+    Map<String, Set<String>> byPass =
+        target.list(Keys.FILES).keySet().stream()
+            .collect(Collectors.groupingBy(key -> Keys.passOf(key).orElse(""), Collectors.toSet()));
+    for (String plan : target.list(Keys.PLANS).keySet()) {
+      Optional<String> pass = Keys.passOf(plan).filter(name -> plan.equals(Keys.PLANS + name));
+      if (pass.isPresent() && ended.test(plan)) {
+        prunePass(plan, byPass.getOrDefault(pass.get(), Set.of()), needed);
+      }
+    }
+    target.abortCreates(ended);
+  }
+
+  /** The plan goes last, so that the next pruning finishes one that was killed. */
+  private void prunePass(String plan, Set<String> stored, Set<String> needed) throws IOException {
+    boolean isNeeded = stored.stream().anyMatch(needed::contains);
+    if (isNeeded && needed.containsAll(stored)) {
+      return;
+    }
+    workers.forEach(
+        planned(plan).entrySet().stream().filter(file -> !needed.contains(file.getKey())).toList(),
+        file -> {
+          if (stored.contains(file.getKey())) {
+            target.delete(file.getKey());
+          } else if (!isNeeded) {
+            target.abortWrite(file.getKey(), file.getValue());
+          }
+        });
+    if (!isNeeded) {
+      target.delete(plan);
+    }
+  }
+
+  /** Sizes by key. */
+  private Map<String, Long> planned(String plan) throws IOException {
+    try {
+      return PLANNED
+          .matcher(new String(target.read(plan), UTF_8))
+          .results()
+          .filter(
+              line ->
+                  Keys.isFile(line.group(2))
+                      && Keys.passOf(line.group(2)).equals(Keys.passOf(plan)))
+          .collect(
+              Collectors.toMap(
+                  line -> line.group(2), line -> Long.valueOf(line.group(1)), Math::max));
+    } catch (NoSuchFileException e) {
+      return Map.of(); // another process has pruned the pass
+    }
+  }
+}

@@ -1,0 +1,64 @@
+package io.regionfs.persist;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/**
+ * Where generations are stored. Keys are relative paths. {@code toString} is the name that the user
+ * knows. Safe for use by many threads and processes.
+ */
+public interface Target extends Closeable {
+  /** Gives the bytes of a file, in order. */
+  interface Source {
+    void fill(ByteBuffer into) throws IOException;
+  }
+
+  /**
+   * The sizes of all files below a directory, by key.
+   *
+   * @param directory ends with a slash, and need not exist
+   */
+  Map<String, Long> list(String directory) throws IOException;
+
+  /**
+   * @throws java.nio.file.NoSuchFileException if there is no such key
+   */
+  InputStream open(String key) throws IOException;
+
+  default byte[] read(String key) throws IOException {
+    try (InputStream in = open(key)) {
+      return in.readAllBytes();
+    }
+  }
+
+  /** Writes a key that was never used. A failure may leave a part of the file. */
+  void write(String key, long size, Source source) throws IOException;
+
+  /** Whether {@link #link} can succeed. */
+  boolean hasLinks();
+
+  /** Gives a file a second key, without copying it. Returns false if that is not possible. */
+  boolean link(String existing, String key) throws IOException;
+
+  /**
+   * Makes all earlier writes durable, and then creates this key atomically and durably.
+   *
+   * @return false if the key exists
+   */
+  @CanIgnoreReturnValue
+  boolean create(String key, byte[] content) throws IOException;
+
+  /** Does nothing if there is no such key. */
+  void delete(String key) throws IOException;
+
+  /** Removes what a killed {@link #write} may have left of a key that is not listed. */
+  void abortWrite(String key, long size) throws IOException;
+
+  /** Removes what killed calls of {@link #create} for the chosen keys have left. */
+  void abortCreates(Predicate<String> keys) throws IOException;
+}

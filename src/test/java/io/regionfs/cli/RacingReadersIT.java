@@ -1,0 +1,53 @@
+package io.regionfs.cli;
+
+import io.regionfs.testing.Rounds;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Cached, direct and mapped readers race with appends, holes and truncations, on their own host and
+ * on another: {@code racing_readers.py}. -Dregionfs.seed=N chooses other changes.
+ */
+@Timeout(value = 30, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class RacingReadersIT extends SharedCluster {
+  private static final Path PROGRAM = Shell.TOP.resolve("src/test/resources/racing_readers.py");
+
+  static final String MEMORY = "16M";
+
+  @Override
+  ClusterFixture start() throws Exception {
+    return ClusterFixture.withMemory(2, MEMORY);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "plain, home, here, 0",
+    "replicated, replicas, 2, 0",
+    "striped, stripe, 2x64K, 0",
+    "spilled, home, host-1, 17"
+  })
+  void everyByteThatIsReadWasWritten(String layout, String attribute, String value, int baseMiB)
+      throws Exception {
+    Path there = Files.createDirectory(cluster.mnt(1).resolve(layout));
+    cluster
+        .shell
+        .run("setfattr", "-n", "user.regionfs." + attribute, "-v", value, there)
+        .succeeded();
+    String seed = layout + Long.getLong("regionfs.seed", 1);
+    cluster
+        .shell
+        .run(
+            "python3",
+            PROGRAM,
+            seed,
+            Rounds.of(40, 200),
+            there,
+            cluster.mnt(2).resolve(layout),
+            baseMiB << 20)
+        .succeeded();
+  }
+}

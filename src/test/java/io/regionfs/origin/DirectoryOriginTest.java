@@ -1,0 +1,33 @@
+package io.regionfs.origin;
+
+import io.regionfs.posix.ActingUser;
+import io.regionfs.proto.CacheRecord;
+import io.regionfs.threads.SystemEnvironment;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.io.TempDir;
+
+class DirectoryOriginTest extends OriginContract {
+  @BeforeAll
+  void open(@TempDir Path directory) throws IOException {
+    OriginIdentity identity = new OriginIdentity(1);
+    CacheRecord.Builder record =
+        CacheRecord.newBuilder().setOrigin(directory.toRealPath().toString());
+    record.getReaderBuilder().setUid(ActingUser.own().uid()).setGid(ActingUser.own().gid());
+    cache = record.setMount(identity.of(record.build())).build();
+    origin = new DirectoryOrigin(SystemEnvironment.ofProcess(), identity, new Samples());
+  }
+
+  @Override
+  void write(String path, String content) throws IOException {
+    Files.createDirectories(Path.of(cache.getOrigin(), OriginDirectory.parentOf(path)));
+    Files.writeString(Path.of(cache.getOrigin(), path), content);
+  }
+
+  @Override
+  void delete(String path) throws IOException {
+    Files.delete(Path.of(cache.getOrigin(), path));
+  }
+}

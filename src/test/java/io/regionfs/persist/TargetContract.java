@@ -1,0 +1,218 @@
+package io.regionfs.persist;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import io.regionfs.archive.Progress;
+import io.regionfs.archive.Workers;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What holds for generations in every kind of target. */
+abstract class TargetContract extends PersistFixture {
+  @Test
+  void aKeyIsCreatedOnce() throws IOException {
+    assertThat(target.list("a/")).isEmpty();
+    assertThatThrownBy(() -> target.read("a/b")).isInstanceOf(NoSuchFileException.class);
+    assertThat(IntStream.range(0, 4).parallel().filter(this::creates)).hasSize(1);
+    assertThat(target.list("a/")).isEqualTo(Map.of("a/b", 1L));
+    target.delete("a/b");
+    target.delete("a/b");
+    assertThat(target.list("a/")).isEmpty();
+  }
+
+  private boolean creates(int content) {
+    try {
+      return target.create("a/b", new byte[] {(byte) content});
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Test
+  void oddNamesAndAllSizesComeBack() throws IOException {
+    for (String name :
+        List.of(
+            "a b+%20?#&",
+            "new\nline", "back\\..\\slash", " ../x", ("n".repeat(250) + "/").repeat(5) + "f")) {
+      write(name, 10);
+    }
+    for (int size : List.of(0, 4096, 4097, 1 << 20, (17 << 20) + 1)) {
+      write("size/" + size, size);
+    }
+    persist();
+    assertRestorable();
+    assertThat(persist().isNew()).isFalse();
+    assertNoGarbage();
+  }
+
+  @Test
+  void unchangedAndRenamedFilesAreNotSentAgainEvenAfterALoad() throws IOException {
+    write("step.tmp/shard", LARGE);
+    String key = persist().manifest().files().get(0).key();
+    assertThat(key).endsWith("/step.tmp/shard");
+    assertThat(tree.resolve("step.tmp/shard")).hasBinaryContent(target.read(key));
+    tree = load();
+    assertThat(persist().isNew()).isFalse();
+    Files.move(tree.resolve("step.tmp"), tree.resolve("step"));
+    for (int i = 0; i < 3; i++) {
+      write("latest", 5);
+      persist();
+      assertThat(sent.bytes()).isEqualTo(5);
+    }
+    assertThat(Generation.numbers(target)).containsExactly(3L, 4L);
+    assertRestorable();
+    assertNoGarbage();
+  }
+
+  @Test
+  void aMissingFileFailsTheLoadAndIsSentAgain() throws IOException {
+    write("shard", LARGE);
+    target.delete(persist().manifest().files().get(0).key());
+    assertThat(load(1, top.resolve("half")).problems())
+        .singleElement()
+        .asString()
+        .contains("is missing");
+    persist();
+    assertRestorable();
+  }
+
+  @Test
+  void pruningLeavesForeignFiles() throws IOException {
+    write("shard", 10);
+    String own = persist().manifest().files().get(0).key();
+    List<String> foreign =
+        List.of(own + ".bak", "files/x", "plans/x", "manifests/x", "manifests/00000000.jsonl");
+    for (String key : foreign) {
+      target.create(key, new byte[1]);
+    }
+    write("shard", 11);
+    assertThat(persist(tree, target, keeping(1)).pruningFailure()).isEmpty();
+    assertThat(target.list(Keys.FILES)).doesNotContainKey(own);
+    for (String key : foreign) {
+      assertThat(target.read(key)).hasSize(1);
+    }
+  }
+
+  /** With 3 generations of the rival, the number of the slow pass is free again. */
+  @ParameterizedTest
+  @CsvSource({"before write.*,1", "before create manifests.*,1", "before create manifests.*,3"})
+  void aSlowPassOfAnotherClusterDisplacesNothing(String moment, int generations)
+      throws IOException {
+    write("shard", LARGE);
+    persist();
+    Path rival = load();
+    write("stale", LARGE);
+    SteppedTarget.Step overtake =
+        any -> {
+          for (int i = 0; i < generations; i++) {
+            Files.writeString(rival.resolve("new-" + i), "new");
+            persist(rival, target, keeping(1));
+          }
+        };
+    assertThatThrownBy(() -> persistWith(moment, overtake))
+        .hasMessageContaining("neither written nor loaded");
+    assertThat(Generation.numbers(target)).containsExactly(1L + generations);
+    tree = rival;
+    assertRestorable();
+    persist();
+    assertNoGarbage();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "before write.*",
+        "before create manifests.*",
+        "after create manifests.*",
+        "before delete.*"
+      })
+  void twoWritersOfOneDirectoryBothSucceed(String moment) throws IOException {
+    for (String name : List.of("a", "b", "c")) {
+      persist();
+      write(name, LARGE);
+    }
+    persistWith(
+        moment,
+        any -> {
+          write("d", LARGE);
+          persist(tree, target, keeping(1));
+        });
+    assertRestorable();
+    assertNoGarbage();
+  }
+
+  @Test
+  void pruningSparesARunningPass() throws IOException {
+    write("a", LARGE);
+    Manifest first = persist().manifest();
+    write("b", LARGE);
+    try (Workers workers = new Workers()) {
+      persistWith("before create manifests.*", any -> new Pruner(target, workers).prune(first, 1));
+    }
+    assertRestorable();
+  }
+
+  /** The same process goes on after an outage of the target, and a new one after a kill. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aCrashAtAnyStepLeavesEveryGenerationWhole(boolean survives) throws IOException {
+    AtomicInteger stepsLeft = new AtomicInteger(-1);
+    Target failing =
+        new SteppedTarget(
+            target,
+            moment -> {
+              if (stepsLeft.decrementAndGet() < 0) {
+                throw new IOException("crash " + moment);
+              }
+            });
+    write("kept-0", LARGE);
+    rotate(0);
+    persist();
+    int step = 0;
+    for (boolean crashed = true; crashed; step++) {
+      Map<String, Long> before = contents(tree);
+      rotate(2 * step + 1);
+      try (Persister persister = new Persister(tree, failing, keeping(1))) {
+        stepsLeft.set(step);
+        boolean finished = catchThrowable(() -> persister.persist(new Progress())) == null;
+        crashed = stepsLeft.getAndSet(Integer.MAX_VALUE) < 0;
+        for (long number : Generation.numbers(target)) {
+          assertThat(contents(load(number)))
+              .as("seed %d, step %d", seed, step)
+              .isIn(before, contents(tree));
+        }
+        if (finished || !crashed) {
+          assertRestorable();
+        }
+        rotate(2 * step + 2);
+        Persister.Outcome next =
+            survives ? persister.persist(new Progress()) : persist(tree, target, keeping(1));
+        assertThat(next.pruningFailure()).isEmpty();
+      }
+      assertRestorable();
+      assertNoGarbage();
+    }
+    assertThat(step).isGreaterThan(12);
+  }
+
+  /** Renames one file, replaces the older of two shards, and rewrites the marker. */
+  private void rotate(int round) throws IOException {
+    Files.move(tree.resolve("kept-" + round), tree.resolve("kept-" + (round + 1)));
+    write("shards/" + round, 1 + random.nextInt(LARGE));
+    write("latest", 8);
+    Files.deleteIfExists(tree.resolve("shards/" + (round - 2)));
+  }
+}

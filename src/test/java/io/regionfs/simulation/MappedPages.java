@@ -1,0 +1,124 @@
+package io.regionfs.simulation;
+
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.FileSystem;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.Memory;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.locks.Lock;
+import org.jspecify.annotations.Nullable;
+
+/** Stands for the kernel of a node, with a shared mapping of one open file. */
+final class MappedPages implements FileSystem.ForgetListener {
+  static final int PAGE = 4096;
+
+  private final OpenFile file;
+  private final TransferBuffer buffer;
+  private final Lock lock;
+  private final Map<Long, byte[]> pages = new TreeMap<>();
+  private final Set<Long> dirty = new TreeSet<>();
+
+  int faults;
+
+  /** How often the node has had pages written back or dropped. */
+  int orders;
+
+  /** Whether the node can have pages written back without dropping them. */
+  boolean keepsPages = true;
+
+  /** Runs at the start of each write-back. */
+  Runnable beforeWriteBack = () -> {};
+
+  /** What a write-back throws. */
+  @Nullable FsException failure;
+
+  @SuppressWarnings("MustBeClosedChecker") // closed with the process
+  MappedPages(SimulatedCluster cluster, NodeHost.Node node, OpenFile file) {
+    this.file = file;
+    this.lock = cluster.environment().newLock();
+    this.buffer = node.process().lifetimes.add("page", node.files().newBuffer(PAGE));
+    node.files().onForget(this);
+  }
+
+  long load(long offset) {
+    long[] word = {0};
+    locked(() -> word[0] = page(offset).getLong((int) (offset % PAGE)));
+    return word[0];
+  }
+
+  void store(long offset, long word) {
+    locked(
+        () -> {
+          page(offset).putLong((int) (offset % PAGE), word);
+          dirty.add(offset - offset % PAGE);
+        });
+  }
+
+  private ByteBuffer page(long offset) {
+    byte[] bytes = pages.computeIfAbsent(offset - offset % PAGE, this::fault);
+    return ByteBuffer.wrap(bytes).order(ByteOrder.nativeOrder());
+  }
+
+  private byte[] fault(long start) {
+    faults++;
+    byte[] bytes = new byte[PAGE];
+    file.readPages(start, PAGE, buffer, (address, count) -> Memory.get(address, bytes, 0, count));
+    return bytes;
+  }
+
+  private void writeBack(long start, byte[] bytes) {
+    if (dirty.remove(start)) {
+      Memory.put(buffer.address(), bytes, 0, PAGE);
+      file.writePages(start, buffer, 0, PAGE);
+    }
+  }
+
+  @Override
+  public boolean tryWriteBack(InodeId inode) {
+    if (failure != null) {
+      throw failure;
+    }
+    if (keepsPages) {
+      orders++;
+      beforeWriteBack.run();
+      locked(() -> pages.forEach(this::writeBack));
+    }
+    return keepsPages;
+  }
+
+  @Override
+  public void dropPages(InodeId inode, long offset, long length) {
+    orders++;
+    locked(
+        () -> {
+          for (Map.Entry<Long, byte[]> page : new TreeMap<>(pages).entrySet()) {
+            if (page.getKey() >= offset && page.getKey() - offset < length) {
+              writeBack(page.getKey(), page.getValue());
+              pages.remove(page.getKey());
+            }
+          }
+        });
+  }
+
+  private void locked(Runnable work) {
+    lock.lock();
+    try {
+      work.run();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @Override
+  public void forget(InodeId inode) {}
+
+  @Override
+  public void forgetAll() {}
+}
