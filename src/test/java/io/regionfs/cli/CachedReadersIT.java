@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -34,7 +35,7 @@ import org.junit.jupiter.api.Timeout;
  * others read it, and all files move. After each change, every descriptor, mapping and new open has
  * to show exactly the bytes of the model.
  *
- * <p>-Dregionfs.readers.changes=N how many, -Dregionfs.readers.seed=N which.
+ * <p>-Dregionfs.readers.changes=N how many, -Dregionfs.seed=N which.
  */
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class CachedReadersIT extends CommonCluster {
@@ -48,7 +49,7 @@ class CachedReadersIT extends CommonCluster {
   private static final int PROT_READ = 1;
   private static final int MAP_SHARED = 1;
 
-  private final long seed = Long.getLong("regionfs.readers.seed", System.nanoTime());
+  private final long seed = Seeds.choose();
   private final Random random = new Random(seed);
   private final List<ModelFile> files = new ArrayList<>();
   private final ExecutorService threads = Executors.newCachedThreadPool();
@@ -85,7 +86,6 @@ class CachedReadersIT extends CommonCluster {
 
   @Test
   void noDescriptorOrMappingShowsOldBytes() throws Exception {
-    System.out.println("-Dregionfs.readers.seed=" + seed);
     Files.createDirectory(path(1, ""));
     try {
       for (int i = 0; i < NAMES; i++) {
@@ -322,11 +322,6 @@ class CachedReadersIT extends CommonCluster {
   }
 
   private String story(ModelFile file) {
-    return "-Dregionfs.readers.seed="
-        + seed
-        + ", "
-        + file.name
-        + ": "
-        + String.join("; ", file.story);
+    return "-Dregionfs.seed=" + seed + ", " + file.name + ": " + String.join("; ", file.story);
   }
 }

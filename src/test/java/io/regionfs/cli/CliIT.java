@@ -10,6 +10,7 @@ import io.regionfs.client.Addresses;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.LibC;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -319,9 +320,7 @@ class CliIT {
     Path mnt = mounts.newMountPoint("a");
     mounts.mount(mnt).succeeded();
     Map<?, ?> node = JsonFields.map(mounts.status(mnt), "node");
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     for (String key : new String[] {"rpcAddress", "dataAddress"}) {
       InetSocketAddress address = Addresses.service(String.valueOf(node.get(key)));
       for (int i = 0; i < 20; i++) {

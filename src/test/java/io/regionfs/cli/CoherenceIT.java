@@ -7,6 +7,7 @@ import io.regionfs.history.NameHistory;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.FileSystemException;
@@ -90,8 +91,7 @@ class CoherenceIT extends CommonCluster {
    */
   @Test
   void whatHostsSeeOfNamesHasOneOrder() throws Exception {
-    long seed = System.nanoTime();
-    System.out.println("whatHostsSeeOfNamesHasOneOrder: seed " + seed);
+    long seed = Seeds.choose();
     Files.createDirectory(cluster.mnt(1).resolve("names"));
     NameHistory history = new NameHistory();
     ExecutorService threads = Executors.newFixedThreadPool(THREADS);

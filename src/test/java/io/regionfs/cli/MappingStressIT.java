@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.LibC;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
@@ -31,7 +32,7 @@ import org.junit.jupiter.api.Test;
  * Three hosts map one file whose home is the first, and store, write, lock, refresh, truncate and
  * punch holes at random, all at once; what each sees is compared with what it may see.
  *
- * <p>-Dregionfs.stress.operations=N how many, -Dregionfs.stress.seed=N which.
+ * <p>-Dregionfs.stress.operations=N how many, -Dregionfs.seed=N which.
  */
 class MappingStressIT {
   private static final int HOSTS = 3;
@@ -73,7 +74,7 @@ class MappingStressIT {
 
   @SuppressWarnings("try") // an interrupt while the cluster goes down ends the test
   private void stress(String option, int hostsWithOthers) throws Exception {
-    long seed = Long.getLong("regionfs.stress.seed", System.nanoTime());
+    long seed = Seeds.choose();
     System.out.println(
         "MappingStressIT, " + option + ": seed " + seed + ", " + OPERATIONS + " operations");
     ExecutorService threads = Executors.newFixedThreadPool(HOSTS);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -45,7 +46,7 @@ class NamesModelIT extends CommonCluster {
   private static final int NO_REPLACE = 1;
   private static final int EXCHANGE = 2;
 
-  private final long seed = Long.getLong("regionfs.names.seed", System.nanoTime());
+  private final long seed = Seeds.choose();
   private final Random random = new Random(seed);
   private final Deque<String> told = new ArrayDeque<>();
   private final List<Opened> open = new ArrayList<>();
@@ -270,6 +271,6 @@ class NamesModelIT extends CommonCluster {
   }
 
   private String story() {
-    return "-Dregionfs.names.seed=" + seed + ", last: " + String.join("; ", told);
+    return "-Dregionfs.seed=" + seed + ", last: " + String.join("; ", told);
   }
 }

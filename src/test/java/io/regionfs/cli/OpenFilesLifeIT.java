@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -16,7 +17,7 @@ import org.junit.jupiter.api.Test;
  * Programs at a file's home open, map, close, store, fork and end at random, while their node is
  * killed and mounted anew; after each step both hosts must read what a model says.
  *
- * <p>-Dregionfs.life.steps=N how many, -Dregionfs.life.seed=N which.
+ * <p>-Dregionfs.life.steps=N how many, -Dregionfs.seed=N which.
  */
 class OpenFilesLifeIT {
   private static final int PAGE = 4096;
@@ -31,7 +32,7 @@ class OpenFilesLifeIT {
   @Test
   @SuppressWarnings("try") // an interrupt while the cluster goes down ends the test
   void whatIsStoredIsNeverLost() throws Exception {
-    long seed = Long.getLong("regionfs.life.seed", System.nanoTime());
+    long seed = Seeds.choose();
     System.out.println("OpenFilesLifeIT: seed " + seed + ", " + STEPS + " steps");
     Random random = new Random(seed);
     try (ClusterFixture cluster = new ClusterFixture(2)) {

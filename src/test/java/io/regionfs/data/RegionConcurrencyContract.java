@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
+import io.regionfs.testing.Seeds;
 import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -136,8 +137,7 @@ public abstract class RegionConcurrencyContract extends RegionContract {
 
   @Test
   void randomOperationsMatchAnArray() {
-    long seed = System.nanoTime();
-    System.out.println("randomOperationsMatchAnArray: seed " + seed);
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     byte[] model = new byte[MODEL_BYTES];
     int size = 0;

@@ -10,6 +10,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.testing.Seeds;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -173,7 +174,7 @@ abstract class ClusterContract extends FileSystemContract {
 
   @Test
   void opensAndClosesOfManyThreadsLeaveNothingOpen() throws Exception {
-    long seed = new Random().nextLong();
+    long seed = Seeds.choose();
     InodeId inode = one().make("a", "text");
     List<Runnable> users = new ArrayList<>();
     for (int thread = 0; thread < 6; thread++) {

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
+import io.regionfs.testing.Seeds;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Random;
@@ -313,9 +314,7 @@ abstract class SharedPagesContract extends ClusterContract {
    */
   @Test
   void randomStoresOfTwoNodesMatchAnArray() {
-    long seed = System.nanoTime();
-    System.out.println("randomStoresOfTwoNodesMatchAnArray: seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     int length = 8 * PAGE;
     InodeId inode = fileOf(length);
     byte[] expected = new byte[length];

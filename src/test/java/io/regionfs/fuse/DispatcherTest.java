@@ -20,6 +20,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import io.regionfs.threads.SystemEnvironment;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -479,9 +480,7 @@ class DispatcherTest {
 
   @Test
   void noBytesFromTheKernelBreakIt() {
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     for (int i = 0; i < Rounds.of(1_000, 5_000, 100_000); i++) {
       byte[] body = new byte[random.nextInt(random.nextBoolean() ? 8 : 120)];
       random.nextBytes(body);

@@ -9,6 +9,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.posix.LibC;
 import io.regionfs.testing.Polling;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -42,9 +43,7 @@ class FuseMountIT extends FuseMountFixture {
 
   @Test
   void positionedReadsAndWrites() throws IOException {
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     byte[] expected = new byte[3_000_000];
     Path file = directory.resolve("random");
     try (FileChannel channel =

@@ -3,6 +3,7 @@ package io.regionfs.fuse;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.testing.Seeds;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
@@ -13,9 +14,7 @@ class HandleTableTest {
 
   @Test
   void handlesAreNeverReused() {
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     Map<Long, String> open = new HashMap<>();
     Map<Long, String> ever = new HashMap<>();
     for (int i = 0; i < 5000; i++) {

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.regionfs.posix.LibC;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -224,9 +225,7 @@ class KernelCachesIT {
 
   @Test
   void randomChangesAreSeenByTheOtherHost() throws IOException {
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     int directories = 100;
     Map<String, Integer> model = new TreeMap<>();
     for (int i = 0; i < directories; i++) {

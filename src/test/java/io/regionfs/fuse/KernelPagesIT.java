@@ -13,6 +13,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.MountTable;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -192,8 +193,7 @@ class KernelPagesIT extends FuseMountFixture {
     shell.sh(
         "python3 -c \"" + map.formatted("large") + "sum(m[i] for i in range(0,len(m),4096))\"");
     assertThat(fileSystem.pageReads.get()).isBetween(megabytes, 2 * megabytes);
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
+    long seed = Seeds.choose();
     shell.sh(
         "python3 -c \""
             + map.formatted("sparse")

@@ -2,6 +2,7 @@ package io.regionfs.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Seeds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -56,7 +57,7 @@ class LinearizabilityTest {
 
   @Test
   void historiesOfARealRegisterPassAndSpoiltOnesDoNot() {
-    long seed = System.nanoTime();
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     List<Event<Integer>> history = new ArrayList<>();
     int value = 0;

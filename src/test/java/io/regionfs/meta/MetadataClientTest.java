@@ -22,6 +22,7 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcException.Outcome;
 import io.regionfs.testing.Polling;
+import io.regionfs.testing.Seeds;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.ManualEnvironment;
 import io.regionfs.threads.SystemEnvironment;
@@ -113,8 +114,7 @@ class MetadataClientTest {
 
   @Test
   void commandsCountOnceOverALossyLine() throws Exception {
-    long seed = System.nanoTime();
-    System.out.println("commandsCountOnceOverALossyLine: seed " + seed);
+    long seed = Seeds.choose();
     ConcurrentLinkedQueue<Throwable> failures = new ConcurrentLinkedQueue<>();
     try (LossyLine line = new LossyLine(seed);
         MetadataClient client =

@@ -8,6 +8,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.proto.Grant;
+import io.regionfs.testing.Seeds;
 import io.regionfs.threads.SystemEnvironment;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -235,8 +236,7 @@ class NodeCacheTest {
    */
   @Test
   void noThreadEverReadsOlderThanWhatWasSeenBefore() throws Exception {
-    long seed = System.nanoTime();
-    System.out.println("noThreadEverReadsOlderThanWhatWasSeenBefore: seed " + seed);
+    long seed = Seeds.choose();
     int inodes = 4;
     AtomicLongArray server = new AtomicLongArray(inodes + 1);
     AtomicLongArray seen = new AtomicLongArray(inodes + 1);

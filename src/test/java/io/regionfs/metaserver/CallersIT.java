@@ -8,6 +8,7 @@ import io.regionfs.model.LocalTree;
 import io.regionfs.model.PermissionScenario;
 import io.regionfs.model.PermissionScenario.Action;
 import io.regionfs.posix.LibC;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Random;
@@ -21,7 +22,7 @@ class CallersIT {
   void theServiceRefusesWhatTheKernelRefuses() throws IOException {
     assumeTrue(LibC.INSTANCE.getuid() == 0, "skipped: needs root, to act as other users");
     assumeTrue(System.getProperty("os.arch").equals("amd64"), "skipped: needs x86-64");
-    long seed = System.nanoTime();
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     int refused = 0;
     try (ServiceTree service = new ServiceTree()) {

@@ -2,6 +2,7 @@ package io.regionfs.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Seeds;
 import java.util.Arrays;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +21,7 @@ class LockRangesTest {
 
   @Test
   void everyStepIsThatOfAnArray() {
-    long seed = System.nanoTime();
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     for (int step = 0; step < STEPS; step++) {
       int first = random.nextInt(BYTES);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.regionfs.posix.LibC;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.EnumSet;
@@ -24,7 +25,7 @@ class PermissionRulesIT {
 
   @Test
   void theRulesSayWhatTheKernelSays() throws IOException {
-    long seed = System.nanoTime();
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     Set<PermissionScenario.Action> permitted = EnumSet.noneOf(PermissionScenario.Action.class);
     Set<PermissionScenario.Action> refused = EnumSet.noneOf(PermissionScenario.Action.class);

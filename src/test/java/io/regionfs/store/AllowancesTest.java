@@ -12,6 +12,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.testing.Seeds;
 import io.regionfs.threads.ManualEnvironment;
 import java.time.Duration;
 import java.util.List;
@@ -210,7 +211,7 @@ class AllowancesTest {
 
   @Test
   void neverMoreIsUsedThanAllowed() {
-    long seed = System.nanoTime();
+    long seed = Seeds.choose();
     service.limit = 40L * PAGE;
     IntStream.range(0, 4)
         .parallel()

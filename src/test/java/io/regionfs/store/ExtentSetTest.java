@@ -3,6 +3,7 @@ package io.regionfs.store;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.testing.Seeds;
 import java.util.BitSet;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -68,8 +69,7 @@ class ExtentSetTest {
   }
 
   private void matchesAModel(int universe, int steps, BitSet model) {
-    long seed = System.nanoTime();
-    System.out.println("ExtentSetTest: seed " + seed);
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     for (int step = 0; step < steps; step++) {
       int from = random.nextInt(universe);

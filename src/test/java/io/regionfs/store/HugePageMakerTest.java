@@ -13,6 +13,7 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.OwnTmpfs;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import io.regionfs.threads.ManualEnvironment;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -228,9 +229,7 @@ class HugePageMakerTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void bytesAndMemoryAreRightWhateverHappensMeanwhile(boolean passThrough) throws Exception {
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     int most = 8 * HUGE;
     byte[] model = new byte[most];
     int size = 0;

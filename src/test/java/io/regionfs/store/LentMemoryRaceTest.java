@@ -7,6 +7,7 @@ import io.regionfs.data.Region;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
+import io.regionfs.testing.Seeds;
 import io.regionfs.verbs.Access;
 import java.util.ArrayList;
 import java.util.List;
@@ -59,8 +60,7 @@ class LentMemoryRaceTest {
 
   @Test
   void freedMemoryIsTouchedByNobody() throws Exception {
-    long seed = System.nanoTime();
-    System.out.println("freedMemoryIsTouchedByNobody: seed " + seed);
+    long seed = Seeds.choose();
     try (LentMemoryFixture host = new LentMemoryFixture(16 << 20, 1 << 20, 20, 2)) {
       Region region = host.open(1);
       LentRegion lent = host.memory.find(new InodeId(1));

@@ -8,6 +8,7 @@ import io.regionfs.data.Slot;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
@@ -123,8 +124,7 @@ abstract class SizeWordContract {
 
   @Test
   void eachShrinkTakesPlaceOnceWhateverHappensToTheConnection() throws Exception {
-    long seed = System.nanoTime();
-    System.out.println("eachShrinkTakesPlaceOnce: seed " + seed);
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     AtomicBoolean done = new AtomicBoolean();
     CompletableFuture<Void> killer =

@@ -3,7 +3,7 @@ package io.regionfs.testing;
 /** How often random tests and tests under load repeat their steps. */
 public final class Rounds {
   private static final boolean QUICK = Boolean.getBoolean("regionfs.quick");
-  private static final boolean LONG = Boolean.getBoolean("regionfs.long");
+  static final boolean LONG = Boolean.getBoolean("regionfs.long");
 
   private Rounds() {}
 

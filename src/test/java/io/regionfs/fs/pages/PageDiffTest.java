@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.data.PageRuns;
 import io.regionfs.posix.Memory;
+import io.regionfs.testing.Seeds;
 import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
@@ -68,9 +69,7 @@ public class PageDiffTest {
 
   @Test
   void randomChangesAreFound() {
-    long seed = System.nanoTime();
-    System.out.println("randomChangesAreFound: seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     for (int round = 0; round < 200; round++) {
       byte[] before = new byte[PAGE];
       random.nextBytes(before);

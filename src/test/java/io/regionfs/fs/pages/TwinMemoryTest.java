@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.HugePages;
 import io.regionfs.posix.Memory;
+import io.regionfs.testing.Seeds;
 import java.util.Arrays;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -60,7 +61,7 @@ public class TwinMemoryTest {
 
   @Test
   void eachPageIsItsOwn() {
-    long seed = System.nanoTime();
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     try (TwinMemory some = new TwinMemory(3 * HugePages.BYTES)) {
       long[] pages = new long[3 * CHUNK_PAGES];

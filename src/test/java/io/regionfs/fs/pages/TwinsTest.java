@@ -2,6 +2,7 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Seeds;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -69,7 +70,7 @@ public class TwinsTest {
 
   @Test
   void theyAreLikeAMap() {
-    long seed = System.nanoTime();
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     for (int i = 0; i < 20_000; i++) {
       long first = random.nextInt(PAGES);

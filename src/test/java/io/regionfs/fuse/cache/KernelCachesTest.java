@@ -9,6 +9,7 @@ import io.regionfs.model.Caller;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.posix.HostFeatures;
+import io.regionfs.testing.Seeds;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -225,9 +226,7 @@ public class KernelCachesTest {
 
   @Test
   void manyInodesAgainstASimpleModel() {
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     begin();
     Map<Long, Long> until = new HashMap<>();
     for (int i = 0; i < 200_000; i++) {

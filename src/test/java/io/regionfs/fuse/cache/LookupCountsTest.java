@@ -2,6 +2,7 @@ package io.regionfs.fuse.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Seeds;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Random;
@@ -10,9 +11,7 @@ import org.junit.jupiter.api.Test;
 class LookupCountsTest {
   @Test
   void agreesWithAMap() {
-    long seed = new Random().nextLong();
-    System.out.println("LookupCountsTest seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     LookupCounts counts = new LookupCounts();
     Map<Long, Long> model = new HashMap<>();
     for (int i = 0; i < 300_000; i++) {

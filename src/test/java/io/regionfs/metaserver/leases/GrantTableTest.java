@@ -2,6 +2,7 @@ package io.regionfs.metaserver.leases;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Seeds;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -66,9 +67,7 @@ class GrantTableTest {
 
   @Test
   void agreesWithAMap() {
-    long seed = new Random().nextLong();
-    System.out.println("GrantTableTest seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     GrantTable table = new GrantTable(100_000);
     Map<Long, TreeSet<Integer>> model = new HashMap<>();
     for (int i = 0; i < 200_000; i++) {

@@ -11,6 +11,7 @@ import io.regionfs.proto.Command;
 import io.regionfs.proto.ReplicaAddress;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -43,7 +44,7 @@ class AgedGroupTest {
   /** Leaves the log 12 MiB, which is less than one round writes. */
   private static final long DISK_BYTES = 76 << 20;
 
-  private final long seed = Long.getLong("regionfs.seed", System.nanoTime());
+  private final long seed = Seeds.choose();
   private final Random random = new Random(seed);
   private final Map<Integer, InetSocketAddress> addresses = new TreeMap<>();
   private final ReplicaCluster cluster;

@@ -11,6 +11,7 @@ import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.Reply;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -111,8 +112,7 @@ class DamagedLogTest {
   }
 
   private void damage(Damage damage, boolean fsync) throws Exception {
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     for (int trial = 0; trial < TRIALS; trial++) {
       Path state = copy(trial);

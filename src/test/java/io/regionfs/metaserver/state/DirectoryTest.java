@@ -10,6 +10,7 @@ import io.regionfs.proto.FileType;
 import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.Query;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.testing.Seeds;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -23,7 +24,7 @@ class DirectoryTest {
   private static final Create CREATE =
       Create.newBuilder().setType(FileType.FILE_TYPE_DIRECTORY).build();
 
-  private final long seed = System.nanoTime();
+  private final long seed = Seeds.choose();
   private final Random random = new Random(seed);
   private final Directory directory = new Directory(1, 1, CREATE, 0, 0755, 0);
 

@@ -8,6 +8,7 @@ import io.regionfs.proto.Command;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Reply;
+import io.regionfs.testing.Seeds;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -31,7 +32,7 @@ class NamespaceModelTest {
   private static final int NODES = 3;
   private static final int MAX_THINGS = 60;
 
-  private final long seed = System.nanoTime();
+  private final long seed = Seeds.choose();
   private final Random random = new Random(seed);
   private final Tree tree = new Tree();
   private final Map<Long, Thing> things = new TreeMap<>();

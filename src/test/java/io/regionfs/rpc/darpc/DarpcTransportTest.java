@@ -15,6 +15,7 @@ import io.regionfs.rpc.RpcException.Outcome;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.testing.Seeds;
 import io.regionfs.verbs.disni.Relay;
 import io.regionfs.verbs.soft.SoftDevice;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
@@ -79,7 +80,7 @@ class DarpcTransportTest extends RpcContract {
 
   @Test
   void rawBytesSentToThePortHarmNobody() throws Exception {
-    long seed = System.nanoTime();
+    long seed = Seeds.choose();
     Random random = new Random(seed);
     try (RpcServer server = transport().serve(anyPort(), RpcContract::echo);
         RpcClient client = transport().client(server.address())) {

@@ -8,6 +8,7 @@ import com.ibm.disni.verbs.RdmaCm;
 import com.ibm.disni.verbs.RdmaCmEvent;
 import com.ibm.disni.verbs.RdmaCmEvent.EventType;
 import com.ibm.disni.verbs.RdmaCmId;
+import io.regionfs.testing.Seeds;
 import io.regionfs.verbs.VerbsPair;
 import io.regionfs.verbs.VerbsPeer;
 import io.regionfs.verbs.VerbsPeer.Shape;
@@ -94,9 +95,7 @@ class HostilePeerTest {
 
   @Test
   void randomBytesToAListener() throws IOException {
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     for (int i = 0; i < 20; i++) {
       try (Socket socket = dial()) {
         byte[] noise = new byte[Handshake.BYTES + random.nextInt(1000)];
@@ -209,9 +208,7 @@ class HostilePeerTest {
 
   @Test
   void randomFramesAfterAGoodHandshake() throws IOException {
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
-    Random random = new Random(seed);
+    Random random = new Random(Seeds.choose());
     for (int i = 0; i < 30; i++) {
       byte[] noise = new byte[4000];
       random.nextBytes(noise);

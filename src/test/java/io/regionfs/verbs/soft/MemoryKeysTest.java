@@ -2,6 +2,7 @@ package io.regionfs.verbs.soft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Seeds;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -11,7 +12,7 @@ class MemoryKeysTest {
 
   @Test
   void noKeyIsGivenTwice() {
-    long seed = new Random().nextLong();
+    long seed = Seeds.choose();
     MemoryKeys keys = new MemoryKeys(new Random(seed));
     int[] given = IntStream.generate(keys::next).limit(KEYS).sorted().toArray();
     assertThat(IntStream.range(1, KEYS).filter(i -> given[i] == given[i - 1]))
