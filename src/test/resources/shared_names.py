@@ -4,6 +4,7 @@ import contextlib
 import ctypes
 import errno
 import http.client
+import itertools
 import os
 import random
 import stat
@@ -275,6 +276,33 @@ def claim():
                 call = rename, f'{task}/todo', dice.choice([f'{task}/mine', f'{task}/doing/it'])
                 results = collections.Counter(done.result for done in together(pool, [(host, [call]) for host in 2 * hosts]))
                 assert results == {None: 1, 'ENOENT': 2 * len(hosts) - 1}, (call, kind(hosts[0], call[2]), results)
+
+
+def same_inode():
+    """A rename between two names of one inode needs no permission, also while the kernel has a name that the inode has lost."""
+    here, there = hosts[:2]
+    cases = list(itertools.product(
+        [(create, 'it'), (create, 'link'), (mkdir, 'it')], ['old/it', 'new/was'], [0, EXCHANGE, NOREPLACE], [0, 2]))
+    for case, ((make, _), lost, _, _) in enumerate(cases):
+        for directory in '', 'old', 'new':
+            os.mkdir(f'{case}/{directory}', 0o755, dir_fd=there)
+        make(there, f'{case}/{lost}')
+    tree(here)
+    time.sleep(1.1)  # until the kernels may cache these names
+    wrong = {}
+    for case, ((_, target), lost, flags, looks) in enumerate(cases):
+        for _ in range(2):
+            look(here, f'{case}/{lost}')
+        rename(there, f'{case}/{lost}', f'{case}/new/it')
+        if target == 'link':
+            link(there, f'{case}/new/it', f'{case}/new/link')
+        for _ in range(looks):
+            look(here, f'{case}/new/it')
+        with acting_as(1001):
+            got = outcome(here, rename, f'{case}/new/it', f'{case}/new/{target}', flags)
+        if got != ('EEXIST' if flags == NOREPLACE else None):
+            wrong[cases[case]] = got
+    assert not wrong, wrong
 
 
 def publish():

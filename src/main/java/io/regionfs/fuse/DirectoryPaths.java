@@ -19,7 +19,16 @@ record DirectoryPaths(FileSystem fileSystem, KernelDirectories directories) {
    * detach mounts and working directories.
    */
   Optional<List<Name>> fromRoot(InodeId nodeId) {
-    List<Name> path = new ArrayList<>();
+    return fromRoot(nodeId, List.of());
+  }
+
+  /** The same for a name in a directory, which need not exist. */
+  Optional<List<Name>> fromRoot(KernelDirectories.Place place) {
+    return fromRoot(place.parent(), List.of(place.name()));
+  }
+
+  private Optional<List<Name>> fromRoot(InodeId nodeId, List<Name> below) {
+    List<Name> path = new ArrayList<>(below);
     for (InodeId at = nodeId; !at.equals(InodeId.ROOT); ) {
       KernelDirectories.Link link = directories.linkOf(at);
       Name name = link == null ? null : currentName(link, NodeIds.inode(at));

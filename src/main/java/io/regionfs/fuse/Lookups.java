@@ -66,10 +66,16 @@ final class Lookups {
    * A thread whose last request was a LOOKUP.
    *
    * @param last null after an error
+   * @param nodeId that of the last answer
    * @param before the answer for another name that came directly before
    */
   private record Trail(
-      Place place, Told told, @Nullable Answer last, @Nullable Answer before, long time) {}
+      Place place,
+      Told told,
+      @Nullable Answer last,
+      @Nullable InodeId nodeId,
+      @Nullable Answer before,
+      long time) {}
 
   private final KernelDirectories directories;
   private final RenameRaces races;
@@ -152,7 +158,7 @@ final class Lookups {
   void onAbsent(int thread, Place place) {
     Answer before = advance(thread, place);
     directories.onVacated(place);
-    record(thread, new Trail(place, Told.ABSENT, null, before, System.nanoTime()));
+    record(thread, new Trail(place, Told.ABSENT, null, null, before, System.nanoTime()));
   }
 
   /**
@@ -163,7 +169,8 @@ final class Lookups {
     Choice choice =
         switch (judge(thread, answer, before)) {
           case AS_FOUND -> answer.isDirectory() ? forDirectory(thread, answer) : forFile(answer);
-          case SUBSTITUTE -> substitute(answer, SystemCall.onceAsleep(thread).changesNames());
+          case SUBSTITUTE -> substitute(thread, answer, false);
+          case SHARED_SUBSTITUTE -> substitute(thread, answer, true);
           case ABSENT -> {
             onAbsent(thread, answer.place);
             throw new FsException(Errno.ENOENT, "the source of the rename has changed");
@@ -171,12 +178,13 @@ final class Lookups {
           case RESTART -> {
             races.beforeRestart(thread, answer.place);
             directories.onVacated(answer.place);
-            record(thread, new Trail(answer.place, Told.STALE, null, null, System.nanoTime()));
+            record(
+                thread, new Trail(answer.place, Told.STALE, null, null, null, System.nanoTime()));
             throw new FsException(Errno.ESTALE, "the source of the rename has changed");
           }
         };
     Told told = choice.cacheable || NodeIds.isSubstitute(choice.nodeId) ? Told.FOUND : Told.MOVED;
-    record(thread, new Trail(answer.place, told, answer, before, answer.askedAt));
+    record(thread, new Trail(answer.place, told, answer, choice.nodeId, before, answer.askedAt));
     return choice;
   }
 
@@ -187,7 +195,7 @@ final class Lookups {
     }
     InodeId placed = directories.onFound(answer.place, answer.found.inode());
     return placed == null
-        ? substitute(answer, true)
+        ? directorySubstitute(answer, true)
         : new Choice(placed, !NodeIds.isSubstitute(placed));
   }
 
@@ -230,16 +238,31 @@ final class Lookups {
       retries.onMaybeRestarted(thread);
     }
     return move == Move.IMPOSSIBLE
-        ? substitute(answer, changesNames)
+        ? directorySubstitute(answer, changesNames)
         : new Choice(directory, false);
   }
 
-  private Choice substitute(Answer answer, boolean temporary) {
-    InodeId inode = answer.found.inode();
+  private Choice directorySubstitute(Answer answer, boolean temporary) {
+    return new Choice(directories.substitute(answer.place, answer.found.inode(), temporary), false);
+  }
+
+  /**
+   * A file keeps the substitute that the thread has just got for the same name.
+   *
+   * @param shared also for another name
+   */
+  private Choice substitute(int thread, Answer answer, boolean shared) {
     if (answer.isDirectory()) {
-      return new Choice(directories.substitute(answer.place, inode, temporary), false);
+      return directorySubstitute(answer, SystemCall.onceAsleep(thread).changesNames());
     }
     directories.onVacated(answer.place);
+    InodeId inode = answer.found.inode();
+    Trail trail = trails.get(thread);
+    InodeId last =
+        trail != null && (shared || trail.place.equals(answer.place)) ? trail.nodeId : null;
+    if (last != null && NodeIds.isSubstitute(last) && NodeIds.inode(last).equals(inode)) {
+      return new Choice(last, false);
+    }
     return new Choice(NodeIds.fileSubstitute(inode, serial.getAndIncrement()), false);
   }
 

@@ -11,6 +11,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The kernel looks up the source, then the target. It returns 0 without a request if both are
  * one inode. It refuses if only one is a directory, or if RENAME_NOREPLACE finds a target. Its
  * locks do not stop another host from changing the source in between. The answer for the target
- * must then lead to RENAME, which the filesystem decides in one step.
+ * must then lead to RENAME, which the filesystem decides in one step. But two present names of one
+ * inode must get one node id, or the kernel demands the permission to replace a file.
  *
  * <p>A LOOKUP does not say what it is for. The source is the thread's preceding request, a name
  * that the kernel had cached, or one of the {@link AnonymousLookups}. The {@link SystemCall} only
@@ -35,6 +37,11 @@ final class RenameRaces {
     AS_FOUND,
     /** With a node id that the source cannot have. */
     SUBSTITUTE,
+    /**
+     * With a node id that no cached name has. A source that the thread has just looked up is still
+     * true, so the two may share it.
+     */
+    SHARED_SUBSTITUTE,
     /** ENOENT. Only for what is certainly the target. */
     ABSENT,
     /** ESTALE, on which the kernel looks both names up again. */
@@ -92,20 +99,29 @@ final class RenameRaces {
       return Verdict.AS_FOUND;
     }
     SystemCall call = SystemCall.onceAsleep(thread);
-    if (call.isRenameWith(SystemCall.RENAME_NOREPLACE) && bearsRestart(thread, answer)) {
-      return Verdict.RESTART;
+    if (call.isRenameWith(SystemCall.RENAME_NOREPLACE)) {
+      if (bearsRestart(thread, answer)) {
+        return Verdict.RESTART;
+      }
+      if (lost.stream().anyMatch(source -> renames(thread, call, source, answer.place()))) {
+        return Verdict.ABSENT;
+      }
     }
-    boolean endangered =
-        resumed
-            || !answer.isDirectory()
-            || lost.stream().anyMatch(place -> place.parent().equals(answer.place().parent()));
+    boolean lostHere =
+        lost.stream().anyMatch(place -> place.parent().equals(answer.place().parent()));
+    boolean endangered = resumed || !answer.isDirectory() || lostHere;
     if (!endangered || !bearsSubstitute(call, answer)) {
       return Verdict.AS_FOUND;
     }
     // An open gets ESTALE for the substitute of a file, which it survives only once.
     boolean mayFail =
         !call.isKnown() && answer.found().type() == FileType.FILE && !retries.mayRestart(thread);
-    return mayFail && awaitUnused(inode, lost, OWN_LOCK) ? Verdict.AS_FOUND : Verdict.SUBSTITUTE;
+    // The source may be a hard link that was cached before the loss. Only the locks can tell.
+    boolean mayBeLinked = !hasOneName(answer) && !lostHere && !resumed;
+    if ((mayFail || mayBeLinked) && awaitUnused(inode, lost, OWN_LOCK)) {
+      return Verdict.AS_FOUND;
+    }
+    return thread == 0 ? Verdict.SUBSTITUTE : Verdict.SHARED_SUBSTITUTE;
   }
 
   /** Where a call may have found the inode, in directories that may have changed since. */
@@ -185,6 +201,12 @@ final class RenameRaces {
     if (mayRefuse && bearsRestart(thread, target)) {
       return Verdict.RESTART;
     }
+    // The mounts below a directory that has not moved must stay.
+    if (mayRefuse
+        && (same || !directories.isAt(target.place(), target.found().inode()))
+        && renames(thread, call, source.place(), target.place())) {
+      return Verdict.ABSENT;
+    }
     // An open looks up only one file, so the kernel has not repeated it yet.
     return same && (certain || bearsSubstitute(call, target))
         ? Verdict.SUBSTITUTE
@@ -200,6 +222,20 @@ final class RenameRaces {
         && caches.lacksAttributesSince(second.place().parent(), first.askedAt())
         && (!first.isDirectory()
             || caches.lacksAttributesSince(first.found().inode(), first.askedAt()));
+  }
+
+  /** Whether the call's own arguments show that these are its source and its target. */
+  private boolean renames(int thread, SystemCall call, Place source, Place target) {
+    RenamePaths given = RenamePaths.of(thread, call).orElse(null);
+    Path mountPoint = caches.ownCalls().mountPoint();
+    if (given == null || mountPoint == null) {
+      return false;
+    }
+    DirectoryPaths paths = new DirectoryPaths(fileSystem, directories);
+    return paths
+        .fromRoot(source)
+        .flatMap(from -> paths.fromRoot(target).map(to -> given.are(mountPoint, from, to)))
+        .orElse(false);
   }
 
   /** The directory may be a parent, and an error would detach what is mounted below its dentry. */

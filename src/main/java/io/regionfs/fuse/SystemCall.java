@@ -20,17 +20,18 @@ import java.util.stream.Stream;
  * @param first the first argument; 0 if there is none
  * @param second the second argument; 0 if there is none
  * @param third the third argument; 0 if there is none
+ * @param fourth the fourth argument of a rename; 0 for other calls
  * @param renameFlags of renameat2(2); 0 for other calls
  */
-record SystemCall(long number, long first, long second, long third, int renameFlags) {
+record SystemCall(long number, long first, long second, long third, long fourth, int renameFlags) {
   /** The thread is in no system call: it waits for memory that it has touched. */
-  static final SystemCall FAULT = new SystemCall(-1, 0, 0, 0, 0);
+  static final SystemCall FAULT = new SystemCall(-1, 0, 0, 0, 0, 0);
 
   /** The thread is running. */
-  static final SystemCall UNKNOWN = new SystemCall(-2, 0, 0, 0, 0);
+  static final SystemCall UNKNOWN = new SystemCall(-2, 0, 0, 0, 0, 0);
 
   /** The thread has ended, or this process may not examine it, or not in time. */
-  static final SystemCall HIDDEN = new SystemCall(-3, 0, 0, 0, 0);
+  static final SystemCall HIDDEN = new SystemCall(-3, 0, 0, 0, 0, 0);
 
   static final long IO_URING_ENTER = 426;
 
@@ -43,11 +44,11 @@ record SystemCall(long number, long first, long second, long third, int renameFl
   static final int RENAME_EXCHANGE = 2;
 
   private static final int NONE = Integer.MIN_VALUE;
+  static final int RENAME = Architecture.choose(82, NONE);
   private static final int RENAMEAT2 = Architecture.choose(316, 276);
   private static final int BIND = Architecture.choose(49, 200);
 
-  private static final Set<Long> RENAMES =
-      numbers(Architecture.choose(82, NONE), Architecture.choose(264, 38), RENAMEAT2);
+  private static final Set<Long> RENAMES = numbers(RENAME, Architecture.choose(264, 38), RENAMEAT2);
 
   private static final Set<Long> MAKE_OR_REMOVE =
       numbers(
@@ -142,6 +143,7 @@ record SystemCall(long number, long first, long second, long third, int renameFl
         argument(words[1]),
         argument(words[2]),
         words.length > 4 ? argument(words[3]) : 0,
+        RENAMES.contains(number) && words.length > 5 ? argument(words[4]) : 0,
         number == RENAMEAT2 && words.length > 6 ? (int) argument(words[5]) : 0);
   }
 

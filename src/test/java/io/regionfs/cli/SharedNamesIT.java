@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -20,13 +21,12 @@ import org.junit.jupiter.api.Timeout;
 class SharedNamesIT extends CommonCluster {
   private static final Path PROGRAM = Shell.TOP.resolve("src/test/resources/shared_names.py");
 
-  private final long seed = Long.getLong("regionfs.names.seed", System.nanoTime());
+  private final long seed = Seeds.choose();
 
   private String run(String program, int rounds) throws Exception {
     Path first = Files.createDirectory(cluster.mnt(1).resolve(program));
     Path second = cluster.mnt(2).resolve(program);
     Path third = cluster.mnt(3).resolve(program);
-    System.out.println(program + ": -Dregionfs.names.seed=" + seed);
     return cluster
         .shell
         .run("python3", PROGRAM, program, seed, rounds, first, second, third)
@@ -55,6 +55,11 @@ class SharedNamesIT extends CommonCluster {
   @Test
   void oneHostWinsATaskThatAllHaveCached() throws Exception {
     assertThat(run("claim", Rounds.of(60, 300))).isEqualTo("ok\n");
+  }
+
+  @Test
+  void aRenameBetweenNamesOfOneMovedInodeNeedsNoPermission() throws Exception {
+    assertThat(run("same_inode", 1)).isEqualTo("ok\n");
   }
 
   @Test

@@ -41,7 +41,7 @@ class EstaleRetriesTest {
           kept.add(file);
         }
       };
-  private SystemCall call = new SystemCall(257, 0, 0x1000, 0, 0);
+  private SystemCall call = new SystemCall(257, 0, 0x1000, 0, 0, 0);
   private final EstaleRetries retries =
       new EstaleRetries(fileSystem, new RepeatedCalls(thread -> call));
   private final AnonymousBuffer buffer = new AnonymousBuffer(FuseLimits.BUFFER_BYTES);
@@ -81,7 +81,7 @@ class EstaleRetriesTest {
       assertThat(told(byNumber, gone)).as("opcode %s", byNumber).isEqualTo(Errno.ESTALE);
     }
     for (int inDirectory : new int[] {6, 8, 9, 10, 11, 12, 13, 35, 45}) {
-      call = new SystemCall(inDirectory, 0, 0, 0, 0);
+      call = new SystemCall(inDirectory, 0, 0, 0, 0, 0);
       assertThat(told(inDirectory, gone)).as("opcode %s", inDirectory).isEqualTo(Errno.ESTALE);
       assertThat(told(inDirectory, gone + 1)).as("again").isEqualTo(Errno.ENOENT);
       assertThat(told(inDirectory, gone)).as("another call").isEqualTo(Errno.ESTALE);
@@ -127,7 +127,7 @@ class EstaleRetriesTest {
 
     call = SystemCall.UNKNOWN;
     assertThat(retries.mayRestart(RequestBuilder.PID)).isFalse();
-    call = new SystemCall(257, 0, 0x2000, 0, 0);
+    call = new SystemCall(257, 0, 0x2000, 0, 0, 0);
     assertThat(retries.mayRestart(RequestBuilder.PID)).isTrue();
   }
 

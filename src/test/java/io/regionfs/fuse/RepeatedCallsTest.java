@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
 class RepeatedCallsTest {
-  private static final SystemCall OPENAT2 = new SystemCall(437, 0, 0x1000, 0, 0);
+  private static final SystemCall OPENAT2 = new SystemCall(437, 0, 0x1000, 0, 0, 0);
 
   private final AtomicLong now = new AtomicLong();
   private SystemCall call = OPENAT2;

@@ -33,7 +33,7 @@ public final class KernelInodes {
   private static final int PERMISSION_BITS = 07777;
   private static final Stat NOTHING = new Stat(0, 0, 0, 0, 0, 0);
 
-  private final Path mountPoint;
+  final Path mountPoint;
   private final long device;
   private final HiddenDirectory hidden;
 

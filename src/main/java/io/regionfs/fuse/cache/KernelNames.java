@@ -148,7 +148,7 @@ final class KernelNames {
       return null;
     }
     Directory names = directories.computeIfAbsent(directory, key -> new Directory());
-    if (!names.suspect.isEmpty()) {
+    if (!names.suspect.isEmpty() || hasOtherSuspectName(inode, directory, name, now)) {
       return null;
     }
     Entry entry = names.valid.get(name);
@@ -165,6 +165,20 @@ final class KernelNames {
     entry.confirmed = false;
     entry.unsent++;
     return entry;
+  }
+
+  /**
+   * A rename's target then gets a substitute. A cached source would have the inode's own node id,
+   * so the kernel would take two present names of one inode for different files.
+   */
+  @GuardedBy("this")
+  private boolean hasOtherSuspectName(long inode, long directory, Name name, long now) {
+    for (SuspectInodes.Link link : byInode.of(inode, now)) {
+      if (link.directory() != directory || !link.name().equals(name)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Whether the kernel may have so many names of the directory. */

@@ -11,6 +11,7 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
 import io.regionfs.threads.DaemonThreads;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -67,6 +68,12 @@ public final class OwnCalls {
    */
   public void findDirectoriesBy(Function<InodeId, Optional<List<Name>>> fromRoot) {
     paths = fromRoot;
+  }
+
+  /** Null unless the mount is being served. */
+  public @Nullable Path mountPoint() {
+    KernelInodes mounted = inodes;
+    return mounted == null ? null : mounted.mountPoint;
   }
 
   /** Whether a request comes from one of these threads. */
