@@ -19,8 +19,9 @@ record CallTarget(InodeId inode, long copy, long writeLease, long layoutVersion)
     return complete(HomeCall.newBuilder());
   }
 
+  /** A trim names no layout, so that no fence keeps a host from giving memory back. */
   HomeCall.Builder complete(HomeCall.Builder call) {
-    if (layoutVersion != Regions.ANY_LAYOUT) {
+    if (layoutVersion != Regions.ANY_LAYOUT && !call.hasTrim()) {
       call.setLayoutVersion(layoutVersion);
     }
     return call.setInode(inode.value()).setCopy(copy).setWriteLease(writeLease);

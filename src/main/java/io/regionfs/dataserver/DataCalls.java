@@ -156,10 +156,7 @@ final class DataCalls {
 
   /** A host can always give back what it holds. A fence changes the epoch, which fails a commit. */
   private static boolean dependsOnLayout(HomeCall call) {
-    return call.hasLayoutVersion()
-        && !call.hasCommitAppend()
-        && !call.hasReturnWriteLease()
-        && !call.hasTrim();
+    return call.hasLayoutVersion() && !call.hasCommitAppend() && !call.hasReturnWriteLease();
   }
 
   private Reply answerUnfenced(HomeCall call, NodeId caller, Access access) {
