@@ -136,3 +136,15 @@ build_libdisni() {
   fi
   rm -f "$log"
 }
+
+# Gives $s3_server and its clients the same keys, and hides the caller's own AWS settings from them.
+use_own_s3_server() {
+  [ -x "$s3_server" ] || fail "no S3 server: see what scripts/setup --tests prints"
+  unset "${!AWS_@}"
+  export AWS_ACCESS_KEY_ID=regionfs AWS_SECRET_ACCESS_KEY=secret-of-this-run
+  export AWS_EC2_METADATA_DISABLED=true AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null
+  export MINIO_ROOT_USER=$AWS_ACCESS_KEY_ID MINIO_ROOT_PASSWORD=$AWS_SECRET_ACCESS_KEY MINIO_UPDATE=off MINIO_BROWSER=off
+}
+
+# await_s3_server LOG
+await_s3_server() { wait_for 60 grep -q ^API: "$1" || fail "the S3 server does not start: $(cat "$1")"; }

@@ -1,7 +1,7 @@
 # For parts of scripts/bench: two hosts that reach an S3 server over HTTPS with 30 ms of delay. Sourced after lib.sh.
 # shellcheck shell=bash
 : "${here:?}" "${size:?}" "${s3_server:?}"
-[ -x "$s3_server" ] || fail "no S3 server: see what scripts/setup --tests prints"
+use_own_s3_server
 
 work=$(mktemp -d /dev/shm/regionfs-bench.XXXXXX) servers=()
 host() { "$here/cluster" exec "$1" -- "${@:2}"; }
@@ -10,9 +10,7 @@ serve() {
   servers+=($!)
 }
 
-unset "${!AWS_@}"
-export AWS_ENDPOINT_URL=https://127.0.0.1:9443 AWS_ACCESS_KEY_ID=benchmark AWS_SECRET_ACCESS_KEY=benchmark-secret
-export AWS_EC2_METADATA_DISABLED=true AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null
+export AWS_ENDPOINT_URL=https://127.0.0.1:9443
 ca=$work/certs/public.crt
 # shellcheck disable=SC2034 # the parts use it
 rclone=(rclone -q --config /dev/null --ca-cert "$ca" --s3-provider Minio --s3-env-auth --s3-endpoint "$AWS_ENDPOINT_URL")
@@ -24,10 +22,9 @@ start_hosts_and_store() {
     -keyout "$work/certs/private.key" -out "$ca" 2>/dev/null
   "$here/cluster" up 2 --secret --memory "$((size * 3 / 2 + 64))M"
   store=$("$here/cluster" address meta)
-  serve meta env MINIO_ROOT_USER=$AWS_ACCESS_KEY_ID MINIO_ROOT_PASSWORD=$AWS_SECRET_ACCESS_KEY MINIO_UPDATE=off MINIO_BROWSER=off \
-    "$s3_server" server --address "$store:9000" --certs-dir "$work/certs" "$work/store"
+  serve meta "$s3_server" server --address "$store:9000" --certs-dir "$work/certs" "$work/store"
   for each in 1 2; do serve "$each" python3 "$here/bench.d/bucket.py" delay 9443 "$store" 9000; done
-  wait_for 30 grep -q ^API: "$work/log" || fail "the S3 server does not start: $(cat "$work/log")"
+  await_s3_server "$work/log"
 }
 
 end_hosts_and_store() {

@@ -1,12 +1,8 @@
 # The S3 server of scripts/chaos --bucket. Sourced after lib.sh.
 # shellcheck shell=bash
 : "${top:?}" "${work:?}" "${s3_server:?}"
-[ -x "$s3_server" ] || fail "no S3 server: see what scripts/setup --tests prints"
+use_own_s3_server
 need_packages curl:curl
-
-unset "${!AWS_@}"
-export AWS_ACCESS_KEY_ID=chaos AWS_SECRET_ACCESS_KEY=secret-of-the-chaos
-export AWS_EC2_METADATA_DISABLED=true AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null
 
 # The server is on the switch, which no fault strikes. The programs write without keys, but reading needs them.
 # Sets store to its process, bucket to the URL, and on_switch to the words that run a command there.
@@ -17,11 +13,10 @@ start_bucket() {
   export AWS_ENDPOINT_URL=http://$server
   bucket=$AWS_ENDPOINT_URL/origin
   mkdir -p "$work/store/origin"
-  MINIO_ROOT_USER=$AWS_ACCESS_KEY_ID MINIO_ROOT_PASSWORD=$AWS_SECRET_ACCESS_KEY MINIO_UPDATE=off MINIO_BROWSER=off \
-    "${on_switch[@]}" "$s3_server" server --address "$server" --certs-dir "$work/certs" "$work/store" &>"$work/ledgers/store.log" </dev/null &
+  "${on_switch[@]}" "$s3_server" server --address "$server" --certs-dir "$work/certs" "$work/store" &>"$work/ledgers/store.log" </dev/null &
   # shellcheck disable=SC2034 # scripts/chaos ends it
   store=$!
-  wait_for 60 grep -q ^API: "$work/ledgers/store.log" || fail "the S3 server does not start: $(cat "$work/ledgers/store.log")"
+  await_s3_server "$work/ledgers/store.log"
   "${on_switch[@]}" curl -sS --noproxy '*' --fail-with-body --max-time 60 -X PUT "$bucket?policy=" \
     --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \
     -d '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::origin/*"}]}'
