@@ -81,7 +81,11 @@ final class KubeCluster {
   }
 
   String regionfs(String arguments) throws Exception {
-    return inPod(podOf("node", 1), "regionfs " + arguments).succeeded().out();
+    return regionfs(1, arguments);
+  }
+
+  String regionfs(int node, String arguments) throws Exception {
+    return inPod(podOf("node", node), "regionfs " + arguments).succeeded().out();
   }
 
   void awaitReady(String component, int node) {

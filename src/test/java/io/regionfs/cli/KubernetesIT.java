@@ -299,25 +299,32 @@ class KubernetesIT {
   void aRebootEmptiesInlineVolumesAndSpoilsNoDrain() throws Exception {
     String claim = kube.claim("spoilt", "8Mi");
     awaitGuarded();
+    // The other node keeps a majority of the three replicas.
+    int lost = kube.podOf("meta", 2).lines().count() > 1 ? 1 : 2;
+    int other = 3 - lost;
+    String node = "node-" + lost;
     kube.start(
-        (pod("inline", 2, INLINE, IDLE) + pod("claim", 2, claim, IDLE)).replace("Never", "Always"));
+        (pod("inline", lost, INLINE, IDLE) + pod("claim", lost, claim, IDLE))
+            .replace("Never", "Always"));
     for (String name : List.of("inline", "claim")) {
       kube.inPod(name, "echo bytes >/v/f; sync /v/f /v").succeeded();
     }
-    kube.kube("power-off", 2);
-    awaitPassed(() -> assertThat(kube.regionfs("status")).contains("node-2 is down", "--away"));
-    String remedies = kube.regionfs("status");
-    assertThat(kube.sh(Printed.command(remedies, "get pods -o wide"))).contains("node-2");
-    assertThat(kube.run(Printed.command(remedies, "host forget")).err()).contains("node-2 stays");
-    kube.kube("start", 2);
+    kube.kube("power-off", lost);
+    awaitPassed(
+        () -> assertThat(kube.regionfs(other, "status")).contains(node + " is down", "--away"));
+    String remedies = kube.regionfs(other, "status");
+    assertThat(kube.sh(Printed.command(remedies, "get pods -o wide"))).contains(node);
+    assertThat(kube.run(Printed.command(remedies, "host forget")).err()).contains(node + " stays");
+    kube.kube("start", lost);
     awaitPassed(() -> assertThat(kube.inPod("inline", "ls /v").succeeded().out()).isEmpty());
     awaitPassed(
         () ->
             assertThat(
                     kube.sh(
-                        "kubectl get --raw /api/v1/nodes/node-2/proxy/metrics | grep volume_stats"))
+                        "kubectl get --raw /api/v1/nodes/%s/proxy/metrics | grep volume_stats"
+                            .formatted(node)))
                 .containsPattern("abnormal.*spoilt.* 1"));
-    kube.sh(DRAIN + "--force; kubectl uncordon node-2");
+    kube.sh((DRAIN + "--force; kubectl uncordon node-2").replace("node-2", node));
   }
 
   @Test
