@@ -116,6 +116,9 @@ class Race:
             over, first = self.over.value, self.done.value
             offset = max(0, len(self.versions[first]) - WORD * pick.choice([1, 1, 40, 1500]))
             if how == 'mapped':
+                if pick.random() < .5:  # an open can be the first to see a new size
+                    os.close(file)
+                    file = os.open(path, os.O_RDONLY)
                 size = os.fstat(file).st_size
                 with mmap.mmap(file, size, access=mmap.ACCESS_READ) as mapped:
                     got = mapped[BASE + offset:]

@@ -341,7 +341,7 @@ final class FileHandlers implements AutoCloseable {
     if ((flags & Write.FROM_CACHE) != 0) {
       writePages(in, opened, offset, length);
     } else {
-      write(in, opened, offset, length);
+      whileChanging(opened, () -> write(in, opened, offset, length));
     }
     out.int64(ReplyLayout.Write.SIZE, length);
     out.send(ReplyLayout.Write.END);
@@ -349,6 +349,10 @@ final class FileHandlers implements AutoCloseable {
       opened.cache.streamed(length);
       opened.file.dropPages(offset, length); // nobody waits for this thread any more
     }
+  }
+
+  private void whileChanging(Opened opened, Runnable request) {
+    caches.pageCache().sizes().whileChanging(opened.inode, request);
   }
 
   /** Pages are written back to their own offset, even if the file was opened with O_APPEND. */
@@ -427,6 +431,11 @@ final class FileHandlers implements AutoCloseable {
 
   void fallocate(Request in, Reply out) {
     Opened opened = files.get(in.int64(Handle.HANDLE));
+    whileChanging(opened, () -> fallocate(in, opened));
+    out.send();
+  }
+
+  private static void fallocate(Request in, Opened opened) {
     FallocateMode mode = mode(in.int32(Fallocate.MODE));
     long offset = in.offset(Fallocate.OFFSET);
     long length = in.offset(Fallocate.LENGTH);
@@ -442,7 +451,6 @@ final class FileHandlers implements AutoCloseable {
         && (mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE)) {
       opened.cache.beforeAllocated(offset + length, in.thread());
     }
-    out.send();
   }
 
   /** Source: linux/falloc.h. */
@@ -465,6 +473,11 @@ final class FileHandlers implements AutoCloseable {
     if (source.backing != null && target.backing != null) {
       throw new FsException(Errno.EOPNOTSUPP, "the kernel, which uses both, copies faster");
     }
+    whileChanging(target, () -> copy(in, out, source, target));
+    out.send(ReplyLayout.Write.END);
+  }
+
+  private static void copy(Request in, Reply out, Opened source, Opened target) {
     long from = in.offset(CopyFileRange.OFFSET);
     long to = in.offset(CopyFileRange.TARGET_OFFSET);
     long length = in.offset(CopyFileRange.LENGTH);
@@ -483,7 +496,6 @@ final class FileHandlers implements AutoCloseable {
       target.cache.beforeChanged(to + copied, in.thread());
     }
     out.int64(ReplyLayout.Write.SIZE, copied);
-    out.send(ReplyLayout.Write.END);
   }
 
   /**

@@ -108,6 +108,14 @@ final class InodeHandlers {
    * @param truncated the open file of ftruncate(2); null for other calls
    */
   void setattr(Request in, Reply out, @Nullable OpenFile truncated) {
+    if (has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE)) {
+      caches.pageCache().sizes().whileChanging(in.node(), () -> setAndAnswer(in, out, truncated));
+    } else {
+      setAndAnswer(in, out, truncated);
+    }
+  }
+
+  private void setAndAnswer(Request in, Reply out, @Nullable OpenFile truncated) {
     Author author = caches.isRefreshing(in.thread()) ? Author.KERNEL : failedWrites.authorOf(in);
     Attributes attributes =
         author == Author.PROGRAM ? set(in, truncated) : fileSystem.attributes(in.node());

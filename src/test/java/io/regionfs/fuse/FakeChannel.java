@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The kernel's side of a connection, in memory. */
 public final class FakeChannel implements FuseChannel {
+  /** The notice that raises a size. Its last byte is not accessible. */
+  public static final int STORE = 4;
+
   private static final int SECONDS = 60;
   private static final byte[] NO_MORE = new byte[0];
 
@@ -83,7 +86,8 @@ public final class FakeChannel implements FuseChannel {
   @Override
   public int tell(long address, int bytes) {
     byte[] notice = new byte[bytes];
-    Memory.get(address, notice, 0, bytes);
+    int unreadable = Memory.getInt(address + 4) == STORE ? 1 : 0;
+    Memory.get(address, notice, 0, bytes - unreadable);
     notifier.add(ByteBuffer.wrap(notice).order(ByteOrder.nativeOrder()));
     duringNotice.run();
     return refusal;

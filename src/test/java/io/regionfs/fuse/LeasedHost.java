@@ -62,6 +62,7 @@ public final class LeasedHost implements InvocationHandler {
   }
 
   public volatile long leaseNanos = 20_000_000_000L;
+  public volatile boolean cachesPages;
   private volatile FileSystem.@Nullable ForgetListener listener;
   private final Map<String, AtomicInteger> calls = new ConcurrentHashMap<>();
   private final Map<Name, Runnable> beforeLookups = new ConcurrentHashMap<>();
@@ -109,6 +110,9 @@ public final class LeasedHost implements InvocationHandler {
       case "onForget" -> {
         listener = (FileSystem.ForgetListener) given[0];
         return null;
+      }
+      case "isCacheable" -> {
+        return cachesPages;
       }
       case "newBuffer", "forgotten" -> {
         return call(method, given);

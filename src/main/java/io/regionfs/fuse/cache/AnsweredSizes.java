@@ -5,6 +5,8 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,6 +24,9 @@ public final class AnsweredSizes {
   private final ImposedAttributes imposed;
   private final Revalidation revalidation;
 
+  /** By inode: the requests in {@link #whileChanging}. */
+  private final Map<InodeId, Integer> changes = new ConcurrentHashMap<>();
+
   AnsweredSizes(
       CachedFiles files,
       PageInvalidator kernel,
@@ -33,6 +38,20 @@ public final class AnsweredSizes {
     this.growth = growth;
     this.imposed = imposed;
     this.revalidation = revalidation;
+  }
+
+  /**
+   * Runs a request that may make the file longer. The home shows the new size before the pages are
+   * revoked, and the kernel passes it to a program without taking it. A mapping of that size would
+   * raise SIGBUS, so meanwhile no size is trusted.
+   */
+  public void whileChanging(InodeId inode, Runnable request) {
+    changes.merge(inode, 1, Integer::sum);
+    try {
+      request.run();
+    } finally {
+      changes.computeIfPresent(inode, (key, count) -> count == 1 ? null : count - 1);
+    }
   }
 
   /** The answer to a GETATTR of this thread if the node has caused it; otherwise null. */
@@ -53,8 +72,10 @@ public final class AnsweredSizes {
       beforeSizeOfUnread(file, attributes.size(), thread);
       return;
     }
-    // In this order: a change revokes the pages before it raises the size.
-    if (attributes.size() <= file.size.most() && revalidation.isTrusted(file)) {
+    // In this order: a change revokes the pages before it ends.
+    if (!changes.containsKey(file.inode)
+        && attributes.size() <= file.size.most()
+        && revalidation.isTrusted(file)) {
       file.told(attributes);
       return;
     }

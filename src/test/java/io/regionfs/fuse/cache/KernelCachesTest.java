@@ -2,8 +2,11 @@ package io.regionfs.fuse.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.FakeChannel;
 import io.regionfs.fuse.LeasedHost;
+import io.regionfs.model.AttributeChange;
+import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.InodeId;
@@ -75,6 +78,27 @@ public class KernelCachesTest {
     assertThat(notice.getInt(0)).isEqualTo(notice.capacity());
     assertThat(notice.getLong(8)).as("unique").isZero();
     return notice.getInt(4);
+  }
+
+  @Test
+  void aSizeThatIsShownDuringAnOwnChangeReachesTheKernelFirst() {
+    Caller root = new Caller(0, 0, 0);
+    var growth = new AttributeChange(null, null, null, 5_000L, null, null, Kill.NOTHING);
+    Attributes grown = host.fileSystem().setAttributes(file.inode(), growth, root);
+    PageCache pages = caches.pageCache();
+    host.cachesPages = true;
+    pages.configure(true, true);
+    begin();
+    try (OpenFile reader = host.fileSystem().open(file.inode(), 0, root)) {
+      assertThat(pages.open(file.inode(), reader, 0, null, 1).isCurrent()).isTrue();
+      Runnable stat = () -> pages.sizes().beforeAttributes(grown, 1);
+
+      pages.sizes().whileChanging(file.inode(), stat);
+      assertThat(notice()).isEqualTo(FakeChannel.STORE);
+
+      stat.run();
+      assertThat(notice()).isZero();
+    }
   }
 
   @Test
