@@ -51,11 +51,6 @@ final class TarReader implements Members {
     this.progress = progress;
   }
 
-  /** Where the next byte comes from. */
-  long position() {
-    return position;
-  }
-
   private ArchiveException damaged(String reason) {
     return new ArchiveException(position, reason);
   }

@@ -222,10 +222,6 @@ public final class ClusterClient implements AutoCloseable {
     return session.membership().clusterId();
   }
 
-  public MetadataClient metadata() {
-    return session.metadata();
-  }
-
   public Fabric fabric() {
     return session.transports().fabric();
   }

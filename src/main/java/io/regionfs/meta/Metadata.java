@@ -260,12 +260,6 @@ public interface Metadata extends AutoCloseable {
    */
   List<Removal> closeAll(List<Closing> closings);
 
-  /**
-   * Commits the home's values of a region that nobody writes any more. Called after the node of its
-   * last writer has died.
-   */
-  void settle(InodeId inode, RegionStat stat);
-
   /** ENODATA if the inode has no attribute of this name. */
   byte[] xattr(InodeId inode, byte[] name);
 

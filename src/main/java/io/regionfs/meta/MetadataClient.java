@@ -320,11 +320,6 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
-  public void settle(InodeId inode, RegionStat stat) {
-    commands.send(Operations.settle(inode, stat), inode);
-  }
-
-  @Override
   public byte[] xattr(InodeId inode, byte[] name) {
     return queries.xattr(inode, ByteString.copyFrom(name));
   }

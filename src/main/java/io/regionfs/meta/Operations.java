@@ -104,10 +104,6 @@ final class Operations {
     return close;
   }
 
-  static Operation.Builder settle(InodeId inode, RegionStat stat) {
-    return Operation.newBuilder().setSettle(Messages.settle(inode, stat));
-  }
-
   static Operation.Builder setXattr(InodeId inode, byte[] name, byte[] value, int flags) {
     SetXattr.Builder set =
         SetXattr.newBuilder()

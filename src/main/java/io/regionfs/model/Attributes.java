@@ -107,11 +107,6 @@ public record Attributes(
     return isSealed() && home().equals(NodeId.NONE);
   }
 
-  /** Whether the node is the primary of a part of the file. */
-  public boolean isAt(NodeId node) {
-    return layout().roleOf(node) == ReplicaSet.Role.PRIMARY;
-  }
-
   public Attributes withAtime(Instant time) {
     return new Attributes(identity, access, links, stat, time, storage);
   }

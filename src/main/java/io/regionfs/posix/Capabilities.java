@@ -29,10 +29,6 @@ public record Capabilities(long bits) {
   /** The initial user namespace always has this number. Source: linux/nsfs.h. */
   private static final String FIRST_NAMESPACE = "user:[4026531837]";
 
-  public static Capabilities ofThisProcess() {
-    return of(Path.of("/"));
-  }
-
   /**
    * @param root the directory to use as / (tests have their own)
    */

@@ -138,8 +138,4 @@ final class LargeMessages {
       keptBytes -= one.bytes.size();
     }
   }
-
-  synchronized long keptBytes() {
-    return keptBytes;
-  }
 }

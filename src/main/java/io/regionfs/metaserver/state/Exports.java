@@ -42,10 +42,6 @@ final class Exports {
       return inode;
     }
 
-    int home() {
-      return home;
-    }
-
     boolean isEnded() {
       return ended;
     }
