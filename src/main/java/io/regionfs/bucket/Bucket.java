@@ -7,10 +7,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -43,13 +41,12 @@ public final class Bucket implements Closeable {
   private final Duration patience;
 
   /**
-   * @param directories the common prefixes, with their slash
    * @param next the token of the next page; null: this is the last
    */
-  public record Page(List<StoredObject> objects, List<String> directories, @Nullable String next) {}
+  public record Page(List<StoredObject> objects, @Nullable String next) {}
 
   /** A multipart upload that is neither completed nor aborted. */
-  public record Upload(String key, String id, Instant began) {}
+  public record Upload(String key, String id) {}
 
   /** The bytes of an upload. */
   @FunctionalInterface
@@ -106,21 +103,17 @@ public final class Bucket implements Closeable {
   }
 
   /** One page of the keys that begin with the prefix. */
-  public Page list(String prefix, boolean recursive, @Nullable String token) throws IOException {
+  public Page list(String prefix, @Nullable String token) throws IOException {
     return list(
         prefix,
         STALLED_LISTING,
-        listing(prefix)
-            .maxKeys(PAGE_KEYS)
-            .delimiter(recursive ? null : "/")
-            .continuationToken(token)
-            .build());
+        listing(prefix).maxKeys(PAGE_KEYS).continuationToken(token).build());
   }
 
   public void listAll(String prefix, Consumer<StoredObject> each) throws IOException {
     String token = null;
     do {
-      Page page = list(prefix, true, token);
+      Page page = list(prefix, token);
       page.objects.forEach(each);
       token = page.next;
     } while (token != null);
@@ -158,7 +151,6 @@ public final class Bucket implements Closeable {
                     StoredObject.of(
                         relative(one.key()), one.size(), one.eTag(), one.lastModified()))
             .toList(),
-        page.commonPrefixes().stream().map(one -> relative(one.prefix())).toList(),
         page.isTruncated() ? page.nextContinuationToken() : null);
   }
 
@@ -253,11 +245,7 @@ public final class Bucket implements Closeable {
           call(prefix, client -> client.listMultipartUploads(request));
       for (MultipartUpload one : page.uploads()) {
         if (one.key().startsWith(request.prefix())) {
-          all.add(
-              new Upload(
-                  relative(one.key()),
-                  one.uploadId(),
-                  Objects.requireNonNullElse(one.initiated(), Instant.EPOCH)));
+          all.add(new Upload(relative(one.key()), one.uploadId()));
         }
       }
       next.keyMarker(page.nextKeyMarker()).uploadIdMarker(page.nextUploadIdMarker());

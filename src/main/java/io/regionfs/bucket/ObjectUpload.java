@@ -3,7 +3,6 @@ package io.regionfs.bucket;
 import io.regionfs.bucket.BucketException.Kind;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,7 +33,7 @@ record ObjectUpload(Bucket bucket, String key, PartBuffers buffers, ExecutorServ
       complete(id, size, sendParts(id, size, source));
     } catch (IOException | RuntimeException e) {
       try {
-        bucket.withPatience(Duration.ZERO).abort(new Bucket.Upload(key, id, Instant.EPOCH));
+        bucket.withPatience(Duration.ZERO).abort(new Bucket.Upload(key, id));
       } catch (IOException notAborted) {
         e.addSuppressed(notAborted);
       }

@@ -79,7 +79,7 @@ class BucketFaultsTest {
   @Test
   void aWebPageIsNoEmptyBucket() {
     server.faults.add(Fault.WEB_PAGE);
-    assertThatThrownBy(() -> bucket.list("", true, null)).hasMessageContaining("no valid listing");
+    assertThatThrownBy(() -> bucket.list("", null)).hasMessageContaining("no valid listing");
   }
 
   @Test

@@ -47,10 +47,9 @@ class BucketTest {
     new Random(size).nextBytes(bytes);
     String key = "up/ä +%41&?#\u0001";
     bucket.upload(key, size, (into, position) -> into.put(bytes, (int) position, into.remaining()));
-    assertThat(bucket.list("up/", true, null).objects())
+    assertThat(bucket.list("up/", null).objects())
         .extracting(StoredObject::key)
         .containsExactly(key);
-    assertThat(bucket.list("", false, null).directories()).contains("up/");
     try (InputStream stored = bucket.open(key)) {
       assertThat(Arrays.mismatch(stored.readAllBytes(), bytes)).isEqualTo(-1);
     }
@@ -104,7 +103,7 @@ class BucketTest {
 
   private void assertRefused(Endpoint endpoint, AccessKeys keys, String remedy) {
     try (Bucket wrong = new Bucket(bucket.address(), endpoint, () -> keys)) {
-      assertThatThrownBy(() -> wrong.withPatience(Duration.ZERO).list("", true, null))
+      assertThatThrownBy(() -> wrong.withPatience(Duration.ZERO).list("", null))
           .isInstanceOf(BucketException.class)
           .hasMessageContaining(remedy);
     }
