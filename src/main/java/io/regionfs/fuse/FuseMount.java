@@ -22,7 +22,6 @@ import io.regionfs.posix.MountTable;
 import io.regionfs.restart.LockRecords;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.threads.DaemonThreads;
-import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -104,28 +103,10 @@ public final class FuseMount implements AutoCloseable {
    * is replaced.
    *
    * @param fileSystem the caller closes it, after this mount
+   * @param records for a process that takes the mount over; the caller closes them, after this
+   *     mount
+   * @param afterCrash whether another process may take it over at any moment
    * @throws IOException if mounting fails; the message says what the user can do
-   */
-  @MustBeClosed
-  @SuppressWarnings("MustBeClosedChecker") // the caller closes it
-  public static FuseMount mount(Path directory, FileSystem fileSystem, FuseOptions options)
-      throws IOException {
-    MountRecords records = MountRecords.inMemory(SystemEnvironment.ofProcess());
-    try {
-      FuseMount mount = mount(directory, fileSystem, options, records, false);
-      var unused = mount.ended().thenRun(records::close);
-      return mount;
-    } catch (IOException e) {
-      records.close();
-      throw e;
-    }
-  }
-
-  /**
-   * The same for a mount that another process may take over.
-   *
-   * @param records the caller closes them, after this mount
-   * @param afterCrash whether it may do so at any moment
    */
   @MustBeClosed
   @SuppressWarnings("MustBeClosedChecker") // the caller closes it
@@ -361,7 +342,7 @@ public final class FuseMount implements AutoCloseable {
   }
 
   /** Completes when the mount is gone, whoever unmounted it. */
-  public CompletableFuture<Void> ended() {
+  CompletableFuture<Void> ended() {
     return requestLoop.ended();
   }
 

@@ -46,15 +46,4 @@ public record LentMemoryOptions(
               + maxMappings);
     }
   }
-
-  /** With the regions' bytes in the directory itself. */
-  public LentMemoryOptions(
-      Path directory, long budgetBytes, long pinBudgetBytes, int maxExposures, int maxMappings) {
-    this(directory, directory, budgetBytes, false, pinBudgetBytes, maxExposures, maxMappings);
-  }
-
-  /** With the usual limits of exposures and mappings. */
-  public LentMemoryOptions(Path directory, long budgetBytes, long pinBudgetBytes) {
-    this(directory, budgetBytes, pinBudgetBytes, DEFAULT_MAX_EXPOSURES, DEFAULT_MAX_MAPPINGS);
-  }
 }

@@ -20,8 +20,8 @@ import io.regionfs.rpc.RpcResponder;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.store.LentMemory;
-import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.TestMemory;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
@@ -84,7 +84,7 @@ class CutOffProgramTest implements Membership.Listener {
             "memory",
             LentMemory.open(
                 SystemEnvironment.ofProcess(),
-                new LentMemoryOptions(directory, BUDGET, BUDGET),
+                TestMemory.options(directory, BUDGET, BUDGET),
                 fabric,
                 listener.address(),
                 bytes -> {

@@ -16,6 +16,7 @@ import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.TestMemory;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.DeviceUnderTest;
 import io.regionfs.verbs.Fabric;
@@ -78,7 +79,7 @@ public final class RemoteHost implements AutoCloseable {
     homeFabric = device.open();
     borrowerFabric = device.open();
     directory = Files.createTempDirectory(Path.of("/dev/shm"), "regionfs-test-");
-    options = new LentMemoryOptions(directory, capacityBytes, pinBudgetBytes);
+    options = TestMemory.options(directory, capacityBytes, pinBudgetBytes);
     start();
   }
 

@@ -16,7 +16,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.store.LentMemory;
-import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.TestMemory;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceLimits;
@@ -52,7 +52,7 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
     memory =
         LentMemory.open(
             SystemEnvironment.ofProcess(),
-            new LentMemoryOptions(directory, BUDGET, BUDGET),
+            TestMemory.options(directory, BUDGET, BUDGET),
             fabric(),
             TestService.loopback(0),
             buffers::newBuffer);

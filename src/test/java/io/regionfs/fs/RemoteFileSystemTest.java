@@ -15,8 +15,8 @@ import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.store.LentMemory;
-import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.TestMemory;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
@@ -75,7 +75,7 @@ class RemoteFileSystemTest {
         memory =
             LentMemory.open(
                 SystemEnvironment.ofProcess(),
-                new LentMemoryOptions(directory, BUDGET, BUDGET),
+                TestMemory.options(directory, BUDGET, BUDGET),
                 fabric,
                 listener.address(),
                 bytes -> remoteBuffer());

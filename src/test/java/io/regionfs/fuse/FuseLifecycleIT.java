@@ -142,7 +142,7 @@ class FuseLifecycleIT extends FuseMountFixture {
   @SuppressWarnings("MustBeClosedChecker") // nothingIsLeft closes it
   void hundredsOfBlockedOperationsStopNobodyElse() throws Exception {
     mount.close();
-    mount = FuseMount.mount(directory, fileSystem, options().withMaxThreads(256));
+    mount = TestMounts.mount(directory, fileSystem, options().withMaxThreads(256));
     shell.sh("echo x > blocks; chmod 600 blocks");
     List<Thread> readers = new ArrayList<>();
     AtomicInteger read = new AtomicInteger();
@@ -214,7 +214,7 @@ class FuseLifecycleIT extends FuseMountFixture {
         .close(); // closes /dev/fuse, as the end of a process does
     assertThat(MountTable.now().at(directory.toRealPath())).isPresent();
     assertThatThrownBy(() -> Files.list(directory)).hasMessageContaining("not connected");
-    try (FuseMount again = FuseMount.mount(directory, fileSystem, options())) {
+    try (FuseMount again = TestMounts.mount(directory, fileSystem, options())) {
       assertThat(shell.sh("echo a > a; cat a")).isEqualTo("a");
       assertThat(StaleMounts.heal(directory)).isFalse();
       assertThat(again.mountPoint()).isEqualTo(directory.toRealPath());
@@ -235,12 +235,12 @@ class FuseLifecycleIT extends FuseMountFixture {
     FuseOptions unknown = over.withMountOptions(List.of("nonsense"));
     assertThatThrownBy(
             () -> {
-              try (FuseMount made = FuseMount.mount(directory, fileSystem, unknown)) {
+              try (FuseMount made = TestMounts.mount(directory, fileSystem, unknown)) {
                 assertThat(made).isNull();
               }
             })
         .hasMessageContainingAll("cannot mount on", "fuse: unknown option", "nonsense");
-    try (FuseMount readOnly = FuseMount.mount(directory, fileSystem, over)) {
+    try (FuseMount readOnly = TestMounts.mount(directory, fileSystem, over)) {
       assertThat(readOnly.threads()).isPositive();
       assertThat(shell.run("cd " + directory + "; touch x").output()).contains("Read-only");
     }
@@ -249,7 +249,7 @@ class FuseLifecycleIT extends FuseMountFixture {
 
   @SuppressWarnings("MustBeClosedChecker") // it is not opened
   private void assertRefused(Path where, String reason) {
-    assertThatThrownBy(() -> FuseMount.mount(where, fileSystem, options()))
+    assertThatThrownBy(() -> TestMounts.mount(where, fileSystem, options()))
         .isInstanceOf(IOException.class)
         .hasMessageContaining(reason);
   }

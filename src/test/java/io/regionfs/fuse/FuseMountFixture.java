@@ -37,7 +37,7 @@ abstract class FuseMountFixture {
   void mount() throws IOException {
     assumeTrue(Files.exists(Path.of("/dev/fuse")), "skipped: there is no /dev/fuse");
     assumeTrue(LibC.INSTANCE.getuid() == 0, "skipped: mounting needs root");
-    mount = FuseMount.mount(directory, fileSystem, options());
+    mount = TestMounts.mount(directory, fileSystem, options());
     shell = new MountShell(directory);
   }
 

@@ -53,8 +53,8 @@ class KernelCachesIT {
     a = Files.createDirectory(temporary.resolve("a"));
     b = Files.createDirectory(temporary.resolve("b"));
     LeasedHost.assumeThatTheKernelKeepsNames();
-    mounts.add(FuseMount.mount(a, hostA.fileSystem(), FuseOptions.defaults()));
-    mounts.add(FuseMount.mount(b, hostB.fileSystem(), FuseOptions.defaults()));
+    mounts.add(TestMounts.mount(a, hostA.fileSystem(), FuseOptions.defaults()));
+    mounts.add(TestMounts.mount(b, hostB.fileSystem(), FuseOptions.defaults()));
   }
 
   @AfterEach

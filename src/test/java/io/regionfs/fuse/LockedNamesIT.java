@@ -43,7 +43,7 @@ class LockedNamesIT {
     host.leaseNanos = LEASE.toNanos();
     mkdir(directory, "old");
     other.makeFile(directory, Name.of("file"), 0644, CALLER);
-    mount = FuseMount.mount(top, host.fileSystem(), FuseOptions.defaults());
+    mount = TestMounts.mount(top, host.fileSystem(), FuseOptions.defaults());
   }
 
   @AfterEach

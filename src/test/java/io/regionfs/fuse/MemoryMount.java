@@ -17,7 +17,7 @@ final class MemoryMount {
             return args.length > 1 ? new BackedFile() : new MemoryFile();
           }
         };
-    try (FuseMount mount = FuseMount.mount(Path.of(args[0]), fileSystem, FuseOptions.defaults())) {
+    try (FuseMount mount = TestMounts.mount(Path.of(args[0]), fileSystem, FuseOptions.defaults())) {
       System.out.println("mounted");
       mount.awaitEnd();
     }

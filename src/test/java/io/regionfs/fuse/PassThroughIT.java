@@ -180,7 +180,7 @@ class PassThroughIT extends FuseMountFixture {
   void itCanBeLeftOut() throws IOException {
     mount.close();
     try (FuseMount without =
-        FuseMount.mount(directory, fileSystem, options().withPassThrough(false))) {
+        TestMounts.mount(directory, fileSystem, options().withPassThrough(false))) {
       assertThat(fileSystem.passThroughUsable).isFalse();
       assertThat(shell.sh("echo a > f; cat f")).isEqualTo("a");
       assertThat(without.passedFiles()).isZero();

@@ -18,6 +18,7 @@ import io.regionfs.proto.ProcessSite;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.TestMemory;
 import io.regionfs.threads.Workers;
 import io.regionfs.verbs.FabricListener;
 import java.io.IOException;
@@ -167,7 +168,7 @@ public final class NodeHost extends Host {
             null);
     session.identify(dispatcher, listener);
     LentMemoryOptions options =
-        new LentMemoryOptions(
+        TestMemory.options(
             memory(),
             memoryBytes,
             cluster.keys.pinBudgetBytes(),

@@ -26,7 +26,7 @@ class DirectRegionTest extends RegionConcurrencyContract {
   protected Regions start(long capacityBytes) throws IOException {
     Path directory = LentMemoryFixture.newDirectory();
     directories.add(directory);
-    LentMemoryOptions options = new LentMemoryOptions(directory, capacityBytes, capacityBytes);
+    LentMemoryOptions options = TestMemory.options(directory, capacityBytes, capacityBytes);
     LentMemory memory =
         LentMemory.open(
             SystemEnvironment.ofProcess(),

@@ -42,8 +42,7 @@ public final class LentMemoryFixture implements AutoCloseable {
   public LentMemoryFixture(long budgetBytes, long pinBudgetBytes, int maxExposures, int maxMappings)
       throws IOException {
     directory = newDirectory();
-    options =
-        new LentMemoryOptions(directory, budgetBytes, pinBudgetBytes, maxExposures, maxMappings);
+    options = TestMemory.options(directory, budgetBytes, pinBudgetBytes, maxExposures, maxMappings);
     memory =
         LentMemory.open(SystemEnvironment.ofProcess(), options, fabric, SELF, AnonymousBuffer::new);
   }

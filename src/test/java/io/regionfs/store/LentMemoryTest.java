@@ -96,7 +96,7 @@ class LentMemoryTest {
   @Test
   void theDirectoryBelongsToOneAtATime() throws IOException {
     try (LentMemoryFixture host = new LentMemoryFixture(MIB)) {
-      LentMemoryOptions options = new LentMemoryOptions(host.directory, MIB, MIB);
+      LentMemoryOptions options = TestMemory.options(host.directory, MIB, MIB);
       assertThatThrownBy(
               () ->
                   LentMemory.open(
@@ -117,7 +117,7 @@ class LentMemoryTest {
     Path base = LentMemoryFixture.newDirectory();
     FakeFabric fabric = new FakeFabric();
     for (String name : List.of("old", "kept", "busy")) {
-      LentMemoryOptions options = new LentMemoryOptions(base.resolve(name), MIB, MIB);
+      LentMemoryOptions options = TestMemory.options(base.resolve(name), MIB, MIB);
       LentMemory.open(
               SystemEnvironment.ofProcess(),
               options,
@@ -127,7 +127,7 @@ class LentMemoryTest {
           .close();
     }
     Files.createDirectory(base.resolve("foreign"));
-    LentMemoryOptions options = new LentMemoryOptions(base.resolve("busy"), MIB, MIB);
+    LentMemoryOptions options = TestMemory.options(base.resolve("busy"), MIB, MIB);
     try (LentMemory busy =
         LentMemory.open(
             SystemEnvironment.ofProcess(),

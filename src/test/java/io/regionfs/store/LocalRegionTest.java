@@ -24,7 +24,7 @@ class LocalRegionTest extends RegionConcurrencyContract {
   protected Regions start(long capacityBytes) throws IOException {
     Path directory = LentMemoryFixture.newDirectory();
     directories.add(directory);
-    LentMemoryOptions options = new LentMemoryOptions(directory, capacityBytes, capacityBytes);
+    LentMemoryOptions options = TestMemory.options(directory, capacityBytes, capacityBytes);
     LentMemory memory =
         LentMemory.open(
             SystemEnvironment.ofProcess(),

@@ -213,7 +213,7 @@ class PassthroughModeTest {
             .start();
     assertThat(cp.waitFor()).isZero();
     file.close();
-    LentMemoryOptions options = new LentMemoryOptions(copy, 64 << 20, 64 << 20);
+    LentMemoryOptions options = TestMemory.options(copy, 64 << 20, 64 << 20);
     try (LentMemory found =
             LentMemory.open(
                 SystemEnvironment.ofProcess(),

@@ -31,7 +31,7 @@ class RegionTimesTest {
 
   RegionTimesTest() throws IOException {
     directory = LentMemoryFixture.newDirectory();
-    LentMemoryOptions options = new LentMemoryOptions(directory, 1 << 20, 1 << 20);
+    LentMemoryOptions options = TestMemory.options(directory, 1 << 20, 1 << 20);
     memory =
         LentMemory.open(
             new ManualEnvironment() {

@@ -3,44 +3,24 @@ package io.regionfs.cli.doctor;
 import io.regionfs.posix.Architecture;
 import io.regionfs.verbs.device.RdmaDevices;
 import io.regionfs.verbs.disni.FabricSelection;
-import java.io.IOException;
 import java.net.SocketException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 
 /** Runs all checks of a machine. Those without which nothing can be mounted come first. */
 public final class Doctor {
   private final ExaminedMachine machine;
   private final RdmaChecks rdma;
 
-  private Doctor(ExaminedMachine machine, RdmaChecks rdma) {
-    this.machine = machine;
+  Doctor(RdmaChecks rdma) {
+    this.machine = rdma.machine();
     this.rdma = rdma;
   }
 
   public static Doctor ofThisMachine() throws SocketException {
     return new Doctor(
-        ExaminedMachine.ofThisProcess(),
         new RdmaChecks(
             ExaminedMachine.ofThisProcess(), RdmaDevices.ofThisHost(), FabricSelection::examine));
-  }
-
-  /**
-   * Examines a directory that looks like the root of a machine. Its RDMA devices cannot be opened.
-   */
-  static Doctor of(ExaminedMachine machine) {
-    return of(new RdmaChecks(machine, new RdmaDevices(machine.root(), Map.of()), noQuestions()));
-  }
-
-  static Doctor of(RdmaChecks rdma) {
-    return new Doctor(rdma.machine(), rdma);
-  }
-
-  private static RdmaChecks.Question noQuestions() {
-    return (device, address) -> {
-      throw new IOException("not this host's, so it cannot be checked");
-    };
   }
 
   public List<Finding> examine() {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.cli.doctor.Finding.Verdict;
 import io.regionfs.posix.HostFeatures;
+import io.regionfs.verbs.device.RdmaDevices;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,7 +21,7 @@ class DoctorTest {
   @Test
   void anEmptyMachineLacksWhatAMountNeeds() {
     List<Finding> findings =
-        Doctor.of(new ExaminedMachine(directory, 1000, false, Map.of())).examine();
+        doctorOf(new ExaminedMachine(directory, 1000, false, Map.of())).examine();
     assertThat(findings)
         .filteredOn(finding -> finding.verdict() == Verdict.FAIL)
         .extracting(Finding::check)
@@ -58,10 +59,21 @@ class DoctorTest {
   /** As in a container without CAP_SYS_ADMIN. */
   @Test
   void userZeroThatMayNotMountIsToldSo() {
-    assertThat(Doctor.of(new ExaminedMachine(directory, 0, false, Map.of())).examine())
+    assertThat(doctorOf(new ExaminedMachine(directory, 0, false, Map.of())).examine())
         .filteredOn(finding -> finding.check().equals("fusermount"))
         .singleElement()
         .satisfies(finding -> assertThat(finding.verdict()).isEqualTo(Verdict.FAIL))
         .satisfies(finding -> assertThat(finding.advice()).contains("--cap-add SYS_ADMIN"));
+  }
+
+  /**
+   * Examines a directory that looks like the root of a machine. Its RDMA devices cannot be opened.
+   */
+  private static Doctor doctorOf(ExaminedMachine machine) {
+    RdmaChecks.Question refused =
+        (device, address) -> {
+          throw new IOException("not this host's, so it cannot be checked");
+        };
+    return new Doctor(new RdmaChecks(machine, new RdmaDevices(machine.root(), Map.of()), refused));
   }
 }

@@ -12,6 +12,7 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.OwnTmpfs;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.TestMemory;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -87,7 +88,7 @@ class CheckpointerTest {
   }
 
   private void serve(Checkpointer copy, String text) throws IOException {
-    LentMemoryOptions lent = new LentMemoryOptions(cluster, 1 << 20, 1 << 20, 2, 1);
+    LentMemoryOptions lent = TestMemory.options(cluster, 1 << 20, 1 << 20, 2, 1);
     copy.memoryChanges(lent, CLUSTER);
     Files.createDirectories(cluster);
     Files.writeString(cluster.resolve("lock"), "");
