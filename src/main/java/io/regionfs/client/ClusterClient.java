@@ -94,7 +94,9 @@ public final class ClusterClient implements AutoCloseable {
                   true)));
       files =
           session.openFiles(
-              all, new FsOptions(fabric.description(), false, Coherence.NONE, Lifetime.FILE, true));
+              all,
+              new FsOptions(
+                  fabric.description(), false, Coherence.NONE, Lifetime.FILE, true, 1, false));
       Membership.Load nothing = new Membership.Load(0, 0, 0, fabric.description());
       session.membership().start(() -> nothing, new Duties(files));
       session.limitLastCalls();

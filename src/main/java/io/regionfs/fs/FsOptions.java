@@ -27,19 +27,6 @@ public record FsOptions(
     boolean volumes) {
   private static final long TWIN_BYTES = 256L << 20;
 
-  public FsOptions(String fabric, boolean passThrough) {
-    this(fabric, passThrough, Coherence.OPEN, Lifetime.FILE, true);
-  }
-
-  public FsOptions(
-      String fabric,
-      boolean passThrough,
-      Coherence coherence,
-      Lifetime lifetime,
-      boolean accessTimes) {
-    this(fabric, passThrough, coherence, lifetime, accessTimes, 1, false);
-  }
-
   public FsOptions(
       String fabric,
       boolean passThrough,

@@ -150,10 +150,6 @@ public final class Membership implements AutoCloseable {
       this(name, key, rpc, data, readOnly, program, null, List.of());
     }
 
-    public Identity(String name, long key, InetSocketAddress rpc, InetSocketAddress data) {
-      this(name, key, rpc, data, false, false);
-    }
-
     public Identity named(String other) {
       return new Identity(other, key, rpc, data, readOnly, program, site, further);
     }
@@ -230,13 +226,7 @@ public final class Membership implements AutoCloseable {
    * Joins the cluster. Waits for the service as every metadata call does. EEXIST if a living node
    * has the same name. If another process has the key and may be alive, waits until its lease has
    * ended; EPERM if it stays, or if this one is a clone.
-   */
-  @MustBeClosed
-  public static Membership join(MetadataClient metadata, Identity identity) {
-    return join(metadata, identity, null);
-  }
-
-  /**
+   *
    * @param resumption what the node keeps of an earlier process; null: nothing
    */
   @MustBeClosed

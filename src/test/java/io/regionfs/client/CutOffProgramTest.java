@@ -103,8 +103,8 @@ class CutOffProgramTest implements Membership.Listener {
                 List.of(lifetimes.add("client", transport.client(server.address()))),
                 MetadataClientOptions.PATIENT));
     Membership.Identity host =
-        new Membership.Identity("home", 1, home.address(), listener.address());
-    Membership membership = lifetimes.add("membership", Membership.join(metadata, host));
+        new Membership.Identity("home", 1, home.address(), listener.address(), false, false);
+    Membership membership = lifetimes.add("membership", Membership.join(metadata, host, null));
     dispatcher.joinedAs(membership.member(), listener);
     membership.start(() -> new Membership.Load(BUDGET, 0, 0, "soft"), this);
   }

@@ -49,7 +49,8 @@ class FileLocksTest {
   FileLocksTest() throws IOException {
     service = new TestService();
     watched = new WatchedMetadata(service.metadata(1));
-    FsOptions options = new FsOptions("by hand", true);
+    FsOptions options =
+        new FsOptions("by hand", true, Coherence.OPEN, Lifetime.FILE, true, 1, false);
     NodeLease lease = new NodeLease(() -> true, lostLeases::get, () -> lostBeforeJoin.getAsLong());
     one =
         new RegionFileSystem(

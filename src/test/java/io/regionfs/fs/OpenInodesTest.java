@@ -20,7 +20,9 @@ class OpenInodesTest {
       WatchedMetadata watched = new WatchedMetadata(service.metadata(1));
       PassthroughPolicy policy =
           new PassthroughPolicy(
-              SystemEnvironment.ofProcess(), service.id(1), new FsOptions("none", false));
+              SystemEnvironment.ofProcess(),
+              service.id(1),
+              new FsOptions("none", false, Coherence.OPEN, Lifetime.FILE, true, 1, false));
       InodeId removed = new InodeId(77);
       try (var opens =
           new OpenInodes(

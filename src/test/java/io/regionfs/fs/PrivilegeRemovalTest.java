@@ -41,7 +41,7 @@ class PrivilegeRemovalTest {
             watched.metadata(),
             regions,
             service.id(1),
-            new FsOptions("x", true),
+            new FsOptions("x", true, Coherence.OPEN, Lifetime.FILE, true, 1, false),
             EndlessLease.HELD);
     files = new Files(fs);
     inode = files.make("a", "text");

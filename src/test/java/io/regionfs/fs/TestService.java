@@ -59,7 +59,7 @@ public final class TestService implements AutoCloseable {
   }
 
   static Membership.Identity identity(int node, InetSocketAddress rpc, InetSocketAddress data) {
-    return new Membership.Identity("node" + node, node, rpc, data);
+    return new Membership.Identity("node" + node, node, rpc, data, false, false);
   }
 
   static InetSocketAddress loopback(int port) {
@@ -112,7 +112,7 @@ public final class TestService implements AutoCloseable {
     }
 
     private void join() {
-      membership = Membership.join(metadata, identity);
+      membership = Membership.join(metadata, identity, null);
       membership.start(() -> LOAD, this);
     }
 

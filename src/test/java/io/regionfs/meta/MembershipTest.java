@@ -65,7 +65,10 @@ class MembershipTest implements Membership.Listener {
         var metadata =
             new MetadataClient(environment, List.of(client), MetadataClientOptions.PATIENT);
         var membership =
-            Membership.join(metadata, new Membership.Identity("one", 1, ANY_PORT, ANY_PORT))) {
+            Membership.join(
+                metadata,
+                new Membership.Identity("one", 1, ANY_PORT, ANY_PORT, false, false),
+                null)) {
       membership.start(() -> new Membership.Load(0, 0, 0, "soft"), this);
       assertThat(toldOfLoss).succeedsWithin(Duration.ofSeconds(15));
       assertThat(membership.lostBeforeJoin()).isEqualTo(membership.lostLeases());
@@ -92,7 +95,10 @@ class MembershipTest implements Membership.Listener {
         var metadata =
             new MetadataClient(environment, List.of(client), MetadataClientOptions.PATIENT);
         var membership =
-            Membership.join(metadata, new Membership.Identity("one", 1, ANY_PORT, ANY_PORT))) {
+            Membership.join(
+                metadata,
+                new Membership.Identity("one", 1, ANY_PORT, ANY_PORT, false, false),
+                null)) {
       CompletableFuture<Void> heard = new CompletableFuture<>();
       membership.watch(() -> heard.complete(null));
       membership.start(() -> new Membership.Load(0, 0, 0, "soft"), this);

@@ -320,7 +320,8 @@ class MetadataClientTest {
     try (MetadataClient client =
             new MetadataClient(hurried, List.of(line), MetadataClientOptions.PATIENT);
         Membership member =
-            Membership.join(client, new Membership.Identity("a", 1, address, address))) {
+            Membership.join(
+                client, new Membership.Identity("a", 1, address, address, false, false), null)) {
       member.start(() -> new Membership.Load(0, 0, 0, "soft"), listener);
       losesJoin.set(true);
       expires.set(true);
@@ -354,12 +355,14 @@ class MetadataClientTest {
             new MetadataClient(
                 SystemEnvironment.ofProcess(), List.of(line), MetadataClientOptions.PATIENT);
         Membership one =
-            Membership.join(first, new Membership.Identity("a", 1, address, address))) {
+            Membership.join(
+                first, new Membership.Identity("a", 1, address, address, false, false), null)) {
       ExpireNode.Builder silent = ExpireNode.newBuilder().setNode(one.node().value());
       replica.apply(
           Command.newBuilder().setOperation(Operation.newBuilder().setExpireNode(silent)).build());
       try (Membership two =
-          Membership.join(second, new Membership.Identity("a", 2, address, address))) {
+          Membership.join(
+              second, new Membership.Identity("a", 2, address, address, false, false), null)) {
         one.joinAgain();
         assertThat(second.node(one.node()).name()).isEqualTo("a-1");
         assertThat(second.node(two.node()).name()).isEqualTo("a");
@@ -379,10 +382,12 @@ class MetadataClientTest {
             new MetadataClient(
                 SystemEnvironment.ofProcess(), List.of(line), MetadataClientOptions.PATIENT);
         Membership one =
-            Membership.join(first, new Membership.Identity("one", 1, address, address))) {
+            Membership.join(
+                first, new Membership.Identity("one", 1, address, address, false, false), null)) {
       assertThat(first.node(one.node()).name()).isEqualTo("one");
       try (Membership two =
-          Membership.join(second, new Membership.Identity("two", 2, address, address))) {
+          Membership.join(
+              second, new Membership.Identity("two", 2, address, address, false, false), null)) {
         assertThat(first.node(two.node()).name()).isEqualTo("two");
         line.cut = true;
         first.nodesVersion(99);

@@ -93,7 +93,7 @@ public abstract class MetadataContract {
 
     Host(String name, long key) throws IOException {
       answers = transport.serve(loopback(0), recalls);
-      membership = Membership.join(metadata, identity(name, key, answers.address()));
+      membership = Membership.join(metadata, identity(name, key, answers.address()), null);
       delegated = joined(metadata, membership.node());
       membership.start(this::load, this);
     }
@@ -137,7 +137,7 @@ public abstract class MetadataContract {
   }
 
   private static Membership.Identity identity(String name, long key, InetSocketAddress address) {
-    return new Membership.Identity(name, key, address, address);
+    return new Membership.Identity(name, key, address, address, false, false);
   }
 
   @BeforeEach
@@ -501,10 +501,12 @@ public abstract class MetadataContract {
         MetadataClient metadata =
             new MetadataClient(
                 SystemEnvironment.ofProcess(), List.of(client), MetadataClientOptions.PATIENT)) {
-      refused(Errno.EEXIST, () -> Membership.join(metadata, identity("a", 3, loopback(7003))));
+      refused(
+          Errno.EEXIST, () -> Membership.join(metadata, identity("a", 3, loopback(7003)), null));
       InodeId x = b.metadata.create(file("x", true, true)).inode();
       b.metadata.unlink(top, Name.of("x"));
-      try (Membership restarted = Membership.join(metadata, identity("b", 2, loopback(7002)))) {
+      try (Membership restarted =
+          Membership.join(metadata, identity("b", 2, loopback(7002)), null)) {
         assertThat(restarted.node()).isEqualTo(b.id());
         refused(Errno.ENOENT, () -> a.metadata.attributes(x));
       }

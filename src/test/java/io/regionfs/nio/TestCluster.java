@@ -1,10 +1,12 @@
 package io.regionfs.nio;
 
 import io.regionfs.data.OpenMemory;
+import io.regionfs.fs.Coherence;
 import io.regionfs.fs.EndlessLease;
 import io.regionfs.fs.FakeRegions;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.FsOptions;
+import io.regionfs.fs.Lifetime;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fs.TestService;
 import io.regionfs.meta.MetadataClient;
@@ -66,7 +68,7 @@ final class TestCluster implements AutoCloseable {
         service.metadata(number),
         regions,
         service.id(number),
-        new FsOptions("none", false),
+        new FsOptions("none", false, Coherence.OPEN, Lifetime.FILE, true, 1, false),
         EndlessLease.HELD);
   }
 

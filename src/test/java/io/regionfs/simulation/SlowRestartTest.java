@@ -68,7 +68,7 @@ class SlowRestartTest extends LockCases {
     try (Membership joined =
         Membership.join(
             metadata,
-            new Membership.Identity("slow", 7, address, address),
+            new Membership.Identity("slow", 7, address, address, false, false),
             Resumption.getDefaultInstance())) {
       cluster.pass(THREE_LEASES);
       assertThat(cluster.consensus.isLiving(joined.node())).isTrue();

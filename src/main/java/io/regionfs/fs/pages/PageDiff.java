@@ -8,23 +8,15 @@ public final class PageDiff {
   private PageDiff() {}
 
   /**
-   * Adds exactly the bytes that differ to the runs.
+   * Adds exactly the bytes that differ to the runs. The kernel may have zeroed a part of the page
+   * itself. A zero in that part is no difference.
    *
    * @param twin address of the old bytes
    * @param page address of the new bytes
    * @param length in bytes
    * @param position the page's position in the runs
    * @param runs must have room for {@code length / 2 + 1} more
-   */
-  static void add(long twin, long page, int length, int position, PageRuns runs) {
-    add(twin, page, length, position, runs, 0, 0);
-  }
-
-  /**
-   * The same for a page of which the kernel may have zeroed a part itself. A zero in that part is
-   * no difference.
-   *
-   * @param from where that part begins in the page
+   * @param from where the zeroed part begins in the page
    * @param to where it ends
    */
   static void add(long twin, long page, int length, int position, PageRuns runs, int from, int to) {

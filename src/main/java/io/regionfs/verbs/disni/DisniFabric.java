@@ -112,12 +112,6 @@ public final class DisniFabric implements Fabric {
    * @throws IOException if no device has the address
    */
   @MustBeClosed
-  static DisniFabric open(InetAddress address, String description, Pinning pinning)
-      throws IOException {
-    return open(address, description, pinning, HeartbeatTimes.DEFAULT, ClusterSecret.none());
-  }
-
-  @MustBeClosed
   @SuppressWarnings("MustBeClosedChecker") // what fails half-way is closed by hand
   static DisniFabric open(
       InetAddress address,

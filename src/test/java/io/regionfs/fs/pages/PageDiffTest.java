@@ -30,7 +30,7 @@ public class PageDiffTest {
   @Test
   void whatIsEqualHasNoRuns() {
     set(new byte[PAGE], new byte[PAGE]);
-    PageDiff.add(twin, page, PAGE, 0, runs);
+    PageDiff.add(twin, page, PAGE, 0, runs, 0, 0);
     assertThat(runs.isEmpty()).isTrue();
   }
 
@@ -41,7 +41,7 @@ public class PageDiffTest {
     after[21] = 1;
     after[PAGE - 1] = 1;
     set(new byte[PAGE], after);
-    PageDiff.add(twin, page, PAGE, 100, runs);
+    PageDiff.add(twin, page, PAGE, 100, runs, 0, 0);
     assertThat(text()).isEqualTo("105-119 121-122 4195-4196 ");
   }
 
@@ -51,7 +51,7 @@ public class PageDiffTest {
     after[12] = 1;
     after[13] = 1;
     set(new byte[PAGE], after);
-    PageDiff.add(twin, page, 13, 0, runs);
+    PageDiff.add(twin, page, 13, 0, runs, 0, 0);
     assertThat(text()).isEqualTo("12-13 ");
   }
 
@@ -79,7 +79,7 @@ public class PageDiffTest {
       }
       set(before, after);
       runs.clear();
-      PageDiff.add(twin, page, PAGE, 0, runs);
+      PageDiff.add(twin, page, PAGE, 0, runs, 0, 0);
       for (int run = 0; run < runs.size(); run++) {
         for (int at = runs.start(run); at < runs.end(run); at++) {
           assertThat(after[at]).isNotEqualTo(before[at]);

@@ -67,7 +67,10 @@ public final class DelegatedChangeRate {
       answers = transport.serve(loopback(), recalls);
       InetSocketAddress own = answers.address();
       membership =
-          Membership.join(metadata, new Membership.Identity(name, name.hashCode(), own, own));
+          Membership.join(
+              metadata,
+              new Membership.Identity(name, name.hashCode(), own, own, false, false),
+              null);
       local =
           new LocalDirectories(
               metadata.delegationService(),

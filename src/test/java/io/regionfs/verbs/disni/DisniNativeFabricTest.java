@@ -1,6 +1,7 @@
 package io.regionfs.verbs.disni;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.auth.ClusterSecret;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricContract;
 import java.io.IOException;
@@ -18,7 +19,8 @@ class DisniNativeFabricTest extends FabricContract {
   @Override
   @MustBeClosed
   protected Fabric open(InetAddress address) throws IOException {
-    return DisniFabric.open(address, "under test", Pinning.ALWAYS);
+    return DisniFabric.open(
+        address, "under test", Pinning.ALWAYS, HeartbeatTimes.DEFAULT, ClusterSecret.none());
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.regionfs.verbs.disni;
 
+import io.regionfs.auth.ClusterSecret;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Request;
@@ -77,7 +78,9 @@ final class PeerProcess {
     long there = Long.parseLong(args[4]);
     InetSocketAddress data = new InetSocketAddress(home, Integer.parseInt(args[2]));
     Request ping = Request.newBuilder().setPing(Ping.getDefaultInstance()).build();
-    try (Fabric fabric = DisniFabric.open(own, "peer", Pinning.ALWAYS);
+    try (Fabric fabric =
+            DisniFabric.open(
+                own, "peer", Pinning.ALWAYS, HeartbeatTimes.DEFAULT, ClusterSecret.none());
         RegisteredMemory local = fabric.register(memory, BYTES, Access.LOCAL);
         RpcTransport transport = new DarpcTransport(DarpcOptions.defaults());
         RpcClient client =

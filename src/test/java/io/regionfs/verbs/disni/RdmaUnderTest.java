@@ -1,6 +1,7 @@
 package io.regionfs.verbs.disni;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.auth.ClusterSecret;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -23,7 +24,8 @@ public final class RdmaUnderTest {
 
   @MustBeClosed
   public static Fabric open() throws IOException {
-    return DisniFabric.open(address(), "under test", Pinning.ALWAYS);
+    return DisniFabric.open(
+        address(), "under test", Pinning.ALWAYS, HeartbeatTimes.DEFAULT, ClusterSecret.none());
   }
 
   /** Has DiSNI use libdisni. */
