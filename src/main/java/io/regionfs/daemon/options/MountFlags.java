@@ -55,25 +55,6 @@ public record MountFlags(
     RootAttributes root,
     List<String> kernel) {
   private static final boolean PASS_THROUGH = true;
-  public static final MountFlags NONE =
-      new MountFlags(
-          false,
-          false,
-          null,
-          Transport.AUTO,
-          PASS_THROUGH,
-          true,
-          Coherence.OPEN,
-          Lifetime.FILE,
-          false,
-          Squash.NONE,
-          false,
-          true,
-          1,
-          false,
-          false,
-          RootAttributes.NONE,
-          List.of());
   private static final Duration SOFT = Duration.ofSeconds(30);
   private static final String NON_EMPTY = "nonempty";
   private static final String READ_ONLY_HOST = "read_only_host";
@@ -92,6 +73,9 @@ public record MountFlags(
 
   /** Of those, what is so without them. */
   private static final Set<String> DEFAULTS = Set.of("exec");
+
+  /** Stands last, because {@link #parse} needs the other constants. */
+  public static final MountFlags NONE = parse(List.of());
 
   public MountFlags {
     kernel = List.copyOf(kernel);

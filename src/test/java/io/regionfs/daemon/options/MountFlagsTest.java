@@ -41,6 +41,30 @@ class MountFlagsTest {
   }
 
   @Test
+  void noOptionsGiveTheDefaults() {
+    assertThat(MountFlags.NONE)
+        .isEqualTo(
+            new MountFlags(
+                false,
+                false,
+                null,
+                Transport.AUTO,
+                true,
+                true,
+                Coherence.OPEN,
+                Lifetime.FILE,
+                false,
+                Squash.NONE,
+                false,
+                true,
+                1,
+                false,
+                false,
+                RootAttributes.NONE,
+                List.of()));
+  }
+
+  @Test
   void switchesTakeValues() {
     assertThat(MountFlags.parse(List.of("read_only_host=no,dirsync=0,ro=off,passthrough=Yes")))
         .isEqualTo(MountFlags.NONE);

@@ -107,15 +107,9 @@ public record ClusterPlan(
   /** The next revision. */
   public ClusterPlan withReplicas(List<Replica> all) {
     int lastId = all.stream().mapToInt(Replica::id).reduce(history.lastId, Math::max);
-    return new ClusterPlan(
-        id,
-        mountPoint,
+    return copy(
         job,
         provisional,
-        access,
-        network,
-        stageOut,
-        stageOutFrom,
         all,
         members,
         new History(history.wantedReplicas, lastId, history.revision + 1));
@@ -136,36 +130,23 @@ public record ClusterPlan(
 
   /** The same cluster when it outlives the command. */
   public ClusterPlan kept() {
-    return new ClusterPlan(
-        id,
-        mountPoint,
-        job,
-        false,
-        access,
-        network,
-        stageOut,
-        stageOutFrom,
-        replicas,
-        members,
-        history);
+    return copy(job, false, replicas, members, history);
   }
 
   ClusterPlan withoutJob() {
-    return new ClusterPlan(
-        id,
-        mountPoint,
-        "",
-        provisional,
-        access,
-        network,
-        stageOut,
-        stageOutFrom,
-        replicas,
-        members,
-        history);
+    return copy("", provisional, replicas, members, history);
   }
 
   public ClusterPlan with(List<Member> all) {
+    return copy(job, provisional, replicas, all, history);
+  }
+
+  private ClusterPlan copy(
+      String job,
+      boolean provisional,
+      List<Replica> replicas,
+      List<Member> members,
+      History history) {
     return new ClusterPlan(
         id,
         mountPoint,
@@ -176,7 +157,7 @@ public record ClusterPlan(
         stageOut,
         stageOutFrom,
         replicas,
-        all,
+        members,
         history);
   }
 
