@@ -18,7 +18,6 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -74,7 +73,7 @@ final class BenchCommand implements Callable<Integer> {
   @Override
   public Integer call() throws InterruptedException {
     if (threads < 1 || threads > MOST_THREADS) {
-      throw wrong("--threads needs a number from 1 to " + MOST_THREADS);
+      throw WrongUsage.of(spec, "--threads needs a number from 1 to " + MOST_THREADS);
     }
     int seconds = seconds();
     List<DirectoryBenchmark.Result> results = new ArrayList<>();
@@ -108,14 +107,8 @@ final class BenchCommand implements Callable<Integer> {
     try {
       return UserInput.size(size, () -> free);
     } catch (IllegalArgumentException e) {
-      throw wrong("--size: " + e.getMessage());
+      throw WrongUsage.of(spec, "--size: " + e.getMessage());
     }
-  }
-
-  private RuntimeException wrong(String text) {
-    return spec == null
-        ? new CommandException(text)
-        : new ParameterException(spec.commandLine(), text);
   }
 
   private void print(DirectoryBenchmark.Result result, boolean first) {
@@ -152,10 +145,10 @@ final class BenchCommand implements Callable<Integer> {
     try {
       seconds = UserInput.seconds("--seconds", time);
     } catch (IllegalArgumentException e) {
-      throw wrong(String.valueOf(e.getMessage()));
+      throw WrongUsage.of(spec, e.getMessage());
     }
     if (seconds < 1 || seconds > Integer.MAX_VALUE) {
-      throw wrong("--seconds needs a number from 1");
+      throw WrongUsage.of(spec, "--seconds needs a number from 1");
     }
     return (int) seconds;
   }

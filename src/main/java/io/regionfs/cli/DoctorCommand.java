@@ -1,6 +1,5 @@
 package io.regionfs.cli;
 
-import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
 import io.regionfs.cli.doctor.Doctor;
 import io.regionfs.cli.doctor.FabricCheck;
@@ -21,7 +20,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** Checks whether this machine has what RegionFS needs. */
@@ -76,10 +74,7 @@ final class DoctorCommand implements Callable<Integer> {
     try {
       return listen == null ? null : Addresses.listen(listen);
     } catch (IllegalArgumentException e) {
-      String text = String.valueOf(e.getMessage());
-      throw spec == null
-          ? new CommandException(text)
-          : new ParameterException(spec.commandLine(), text);
+      throw WrongUsage.of(spec, e.getMessage());
     }
   }
 

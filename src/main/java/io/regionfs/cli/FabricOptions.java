@@ -1,6 +1,5 @@
 package io.regionfs.cli;
 
-import io.regionfs.admin.CommandException;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.model.UserInput;
@@ -17,7 +16,6 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
@@ -106,10 +104,7 @@ final class FabricOptions {
           trafficClass,
           LaneOptions.ONE);
     } catch (IllegalArgumentException e) {
-      String text = String.valueOf(e.getMessage());
-      throw spec == null
-          ? new CommandException(text)
-          : new ParameterException(spec.commandLine(), text);
+      throw WrongUsage.of(spec, e.getMessage());
     }
   }
 }

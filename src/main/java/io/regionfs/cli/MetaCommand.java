@@ -1,6 +1,5 @@
 package io.regionfs.cli;
 
-import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.MetaDaemon;
@@ -26,7 +25,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** Starts a replica of a metadata service. */
@@ -253,10 +251,7 @@ final class MetaCommand implements Callable<Integer> {
           fabric.request().with(further.withLanes(1)),
           fabric.secretFile());
     } catch (IllegalArgumentException e) {
-      String text = String.valueOf(e.getMessage());
-      throw spec == null
-          ? new CommandException(text)
-          : new ParameterException(spec.commandLine(), text);
+      throw WrongUsage.of(spec, e.getMessage());
     }
   }
 

@@ -30,7 +30,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -340,7 +339,7 @@ final class MountCommand implements Callable<Integer> {
           page == null ? null : Addresses.http(page),
           flags);
     } catch (IllegalArgumentException e) {
-      throw wrong(e.getMessage());
+      throw WrongUsage.of(spec, e.getMessage());
     }
   }
 
@@ -364,12 +363,5 @@ final class MountCommand implements Callable<Integer> {
           "'" + name + "' is not a name: 1 to 64 letters, digits and ._:@%+/-");
     }
     return name;
-  }
-
-  private RuntimeException wrong(@Nullable String message) {
-    String text = String.valueOf(message);
-    return spec == null
-        ? new CommandException(text)
-        : new ParameterException(spec.commandLine(), text);
   }
 }

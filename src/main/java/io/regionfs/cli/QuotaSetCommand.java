@@ -15,7 +15,6 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -60,7 +59,7 @@ final class QuotaSetCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     if (files == null && bytes == null) {
-      throw wrong("give --bytes SIZE or --files N; 'none' removes a limit");
+      throw WrongUsage.of(spec, "give --bytes SIZE or --files N; 'none' removes a limit");
     }
     Long maxFiles = files == null ? null : count(files);
     Long maxBytes = bytes == null ? null : size(bytes);
@@ -98,7 +97,7 @@ final class QuotaSetCommand implements Callable<Integer> {
       return 0;
     }
     if (!UserInput.strip(text).matches("0*[1-9][0-9]{0,17}")) {
-      throw wrong("--files needs a number from 1, or 'none', not '" + text + "'");
+      throw WrongUsage.of(spec, "--files needs a number from 1, or 'none', not '" + text + "'");
     }
     return Long.parseLong(UserInput.strip(text));
   }
@@ -107,7 +106,7 @@ final class QuotaSetCommand implements Callable<Integer> {
     try {
       return UserInput.is(text, NONE) ? 0 : UserInput.size(text, this::clusterBytes);
     } catch (IllegalArgumentException e) {
-      throw wrong("--bytes: " + e.getMessage() + "; 'none' removes the limit");
+      throw WrongUsage.of(spec, "--bytes: " + e.getMessage() + "; 'none' removes the limit");
     }
   }
 
@@ -135,15 +134,8 @@ final class QuotaSetCommand implements Callable<Integer> {
       throw new CommandException("there is no user " + text + " here: give the number", e);
     }
     if (number <= 0 || number >= 0xFFFF_FFFFL) {
-      throw wrong(number == 0 ? "root has no quota" : text + " is no user's number");
+      throw WrongUsage.of(spec, number == 0 ? "root has no quota" : text + " is no user's number");
     }
     return number;
-  }
-
-  /** The exception for a wrong command line. */
-  private RuntimeException wrong(String text) {
-    return spec == null
-        ? new CommandException(text)
-        : new ParameterException(spec.commandLine(), text);
   }
 }

@@ -28,7 +28,6 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
@@ -105,7 +104,7 @@ final class ReplicaAccess {
 
   private List<InetSocketAddress> addresses(@Nullable Path mount) {
     if (!metadata.isEmpty() && mount != null) {
-      throw wrong("give --meta or a mount, not both");
+      throw WrongUsage.of(spec, "give --meta or a mount, not both");
     }
     if (metadata.isEmpty()) {
       return ofMount(mount);
@@ -134,15 +133,8 @@ final class ReplicaAccess {
     try {
       return reading.get();
     } catch (IllegalArgumentException e) {
-      throw wrong(String.valueOf(e.getMessage()));
+      throw WrongUsage.of(spec, e.getMessage());
     }
-  }
-
-  /** The exception for a wrong command line. */
-  private RuntimeException wrong(String text) {
-    return spec == null
-        ? new CommandException(text)
-        : new ParameterException(spec.commandLine(), text);
   }
 
   PrintWriter out() {

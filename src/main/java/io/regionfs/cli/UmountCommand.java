@@ -32,7 +32,6 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -97,13 +96,13 @@ final class UmountCommand implements Callable<Integer> {
   @Override
   public Integer call() throws InterruptedException {
     if (lazy && discard) {
-      throw wrong("--lazy cannot be combined with --discard");
+      throw WrongUsage.of(spec, "--lazy cannot be combined with --discard");
     }
     if (drain && (lazy || discard)) {
-      throw wrong("--drain cannot be combined with --lazy or --discard");
+      throw WrongUsage.of(spec, "--drain cannot be combined with --lazy or --discard");
     }
     if (stateDirectory != null && !discard) {
-      throw wrong("--state-dir needs --discard");
+      throw WrongUsage.of(spec, "--state-dir needs --discard");
     }
     MountTable mounts = MountTable.now();
     Path mountPoint = Directories.mountPoint(directory, mounts);
@@ -315,11 +314,5 @@ final class UmountCommand implements Callable<Integer> {
       out.println(text);
       out.flush();
     }
-  }
-
-  private RuntimeException wrong(String text) {
-    return spec == null
-        ? new CommandException(text)
-        : new ParameterException(spec.commandLine(), text);
   }
 }

@@ -317,7 +317,7 @@ public final class Supervisor {
       if (isLast() || (leaving && !connection.isOpen())) {
         stop(started);
       }
-      if (!runs(started)) {
+      if (!Processes.isRunning(started)) {
         throw new IOException("the node cannot start: see the logs of this host's two pods");
       }
       if (note().node() == started.pid()) {
@@ -325,11 +325,6 @@ public final class Supervisor {
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
     }
-  }
-
-  /** A zombie counts as alive for Java. */
-  private static boolean runs(ProcessHandle process) {
-    return process.isAlive() && Processes.startOf(process.pid()) != 0;
   }
 
   private void unmount() throws IOException, InterruptedException {

@@ -42,6 +42,11 @@ public final class Processes {
     return start != 0 && startOf(pid) == start;
   }
 
+  /** False for a zombie, which counts as alive for Java. */
+  public static boolean isRunning(ProcessHandle process) {
+    return process.isAlive() && startOf(process.pid()) != 0;
+  }
+
   /** Whether a thread of this process is in a wait that no signal ends, as for a locked page. */
   public static boolean isOwnThreadBlocked(int thread) {
     try {

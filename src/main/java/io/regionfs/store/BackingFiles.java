@@ -293,7 +293,7 @@ public final class BackingFiles {
     }
   }
 
-  private static void fallocate(int fd, InodeId inode, int mode, long offset, long bytes) {
+  static void fallocate(int fd, InodeId inode, int mode, long offset, long bytes) {
     while (C.fallocate(fd, mode, offset, bytes) != 0) {
       if (LibC.errno() != Errno.EINTR.code()) {
         throw failure("fallocate", inode);

@@ -238,27 +238,21 @@ final class PassthroughFile implements AutoCloseable {
    * shorten the file, if the kernel extends it at the same moment.
    */
   void extend(long size) {
-    fallocate(0, size - 1, 1);
+    BackingFiles.fallocate(fd, inode, 0, size - 1, 1);
   }
 
   /** Gives memory to a range of any length, which may be beyond the end of the file. */
   void reserve(long from, long to) {
     for (long at = from; at < to; at += MappedChunk.BYTES) {
-      fallocate(LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(MappedChunk.BYTES, to - at));
+      BackingFiles.fallocate(
+          fd, inode, LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(MappedChunk.BYTES, to - at));
     }
   }
 
   /** Makes a range read as zeros, and frees its whole pages. */
   void punch(long from, long to) {
-    fallocate(LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE, from, to - from);
-  }
-
-  private void fallocate(int mode, long offset, long bytes) {
-    while (C.fallocate(fd, mode, offset, bytes) != 0) {
-      if (LibC.errno() != Errno.EINTR.code()) {
-        throw failure("fallocate", inode);
-      }
-    }
+    BackingFiles.fallocate(
+        fd, inode, LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE, from, to - from);
   }
 
   /** lseek(2) with SEEK_DATA or SEEK_HOLE; −1 if there is nothing to be found. */

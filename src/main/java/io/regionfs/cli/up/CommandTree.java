@@ -51,7 +51,8 @@ public final class CommandTree implements AutoCloseable {
         ThisProcess.collectIfEnded(child.pid());
       }
       // After a crash of this host's node, its successor is an orphan too.
-      if (runs(child) && !read(child, "cmdline").contains("\0" + Launch.IN_BACKGROUND + "\0")) {
+      if (Processes.isRunning(child)
+          && !read(child, "cmdline").contains("\0" + Launch.IN_BACKGROUND + "\0")) {
         roots.add(child);
       }
     }
@@ -84,7 +85,7 @@ public final class CommandTree implements AutoCloseable {
     Supplier<List<ProcessHandle>> all =
         () -> {
           seen.addAll(roots.get());
-          seen.removeIf(process -> !runs(process));
+          seen.removeIf(process -> !Processes.isRunning(process));
           List.copyOf(seen).forEach(process -> process.descendants().forEach(seen::add));
           return List.copyOf(seen);
         };
@@ -111,10 +112,6 @@ public final class CommandTree implements AutoCloseable {
       left = processes.get();
     }
     return left;
-  }
-
-  private static boolean runs(ProcessHandle process) {
-    return process.isAlive() && Processes.startOf(process.pid()) != 0;
   }
 
   static String nameOf(ProcessHandle process) {
