@@ -103,7 +103,7 @@ final class RenameRaces {
       if (bearsRestart(thread, answer)) {
         return Verdict.RESTART;
       }
-      if (lost.stream().anyMatch(source -> renames(thread, call, source, answer.place()))) {
+      if (!lost.isEmpty() && renames(thread, call, lost, answer.place())) {
         return Verdict.ABSENT;
       }
     }
@@ -204,7 +204,7 @@ final class RenameRaces {
     // The mounts below a directory that has not moved must stay.
     if (mayRefuse
         && (same || !directories.isAt(target.place(), target.found().inode()))
-        && renames(thread, call, source.place(), target.place())) {
+        && renames(thread, call, List.of(source.place()), target.place())) {
       return Verdict.ABSENT;
     }
     // An open looks up only one file, so the kernel has not repeated it yet.
@@ -224,18 +224,19 @@ final class RenameRaces {
             || caches.lacksAttributesSince(first.found().inode(), first.askedAt()));
   }
 
-  /** Whether the call's own arguments show that these are its source and its target. */
-  private boolean renames(int thread, SystemCall call, Place source, Place target) {
+  /** Whether the call's own arguments show that it renames one of the sources to the target. */
+  private boolean renames(int thread, SystemCall call, List<Place> sources, Place target) {
     RenamePaths given = RenamePaths.of(thread, call).orElse(null);
     Path mountPoint = caches.ownCalls().mountPoint();
     if (given == null || mountPoint == null) {
       return false;
     }
     DirectoryPaths paths = new DirectoryPaths(fileSystem, directories);
-    return paths
-        .fromRoot(source)
-        .flatMap(from -> paths.fromRoot(target).map(to -> given.are(mountPoint, from, to)))
-        .orElse(false);
+    return sources.stream()
+        .flatMap(source -> paths.fromRoot(source).stream())
+        .anyMatch(
+            from ->
+                paths.fromRoot(target).filter(to -> given.are(mountPoint, from, to)).isPresent());
   }
 
   /** The directory may be a parent, and an error would detach what is mounted below its dentry. */
