@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -29,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Snapshots race with a job, and each must be one of the states that the job went through. */
 class TreeSnapshotTest {
-  private static final long SEED = Long.getLong("regionfs.seed", 62);
+  private static final long SEED = Seeds.choose();
 
   private final Random random = new Random(SEED);
   private final Map<String, String> files = new TreeMap<>();

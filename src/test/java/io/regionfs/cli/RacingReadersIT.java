@@ -1,6 +1,7 @@
 package io.regionfs.cli;
 
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -37,7 +38,7 @@ class RacingReadersIT extends SharedCluster {
         .shell
         .run("setfattr", "-n", "user.regionfs." + attribute, "-v", value, there)
         .succeeded();
-    String seed = layout + Long.getLong("regionfs.seed", 1);
+    String seed = layout + Seeds.choose();
     cluster
         .shell
         .run(

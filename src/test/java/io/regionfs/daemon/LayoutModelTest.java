@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -26,12 +26,9 @@ class LayoutModelTest {
   private static final int STEPS = Integer.getInteger("regionfs.steps", 60);
 
   static LongStream seeds() {
-    String chosen = System.getProperty("regionfs.seed");
-    if (chosen != null) {
-      return Arrays.stream(chosen.split(",")).mapToLong(Long::parseLong);
-    }
     long count = Long.getLong("regionfs.seeds", Rounds.of(0, 128));
-    return count > 0 ? LongStream.range(0, count) : LongStream.of(3, 8, 13, 17, 22, 28);
+    return Seeds.choose(
+        count > 0 ? LongStream.range(0, count) : LongStream.of(3, 8, 13, 17, 22, 28));
   }
 
   @ParameterizedTest(name = "seed {0}")
@@ -61,10 +58,8 @@ class LayoutModelTest {
 
   /** The settings of copies, stripes and the quota count. */
   static LongStream seedsOfEviction() {
-    boolean chosen =
-        System.getProperty("regionfs.seed") != null
-            || Long.getLong("regionfs.seeds", Rounds.of(0, 1)) > 0;
-    return chosen ? seeds() : LongStream.of(3, 4);
+    boolean many = Long.getLong("regionfs.seeds", Rounds.of(0, 1)) > 0;
+    return many ? seeds() : Seeds.choose(LongStream.of(3, 4));
   }
 
   @ParameterizedTest(name = "seed {0}")

@@ -17,6 +17,7 @@ import io.regionfs.model.ReplicaSet;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -50,10 +51,8 @@ class SealedModelTest {
   private Random random;
 
   static LongStream seeds() {
-    Long chosen = Long.getLong("regionfs.seed");
-    return chosen != null
-        ? LongStream.of(chosen)
-        : LongStream.rangeClosed(1, Long.getLong("regionfs.seeds", Rounds.of(1, 32)));
+    return Seeds.choose(
+        LongStream.rangeClosed(1, Long.getLong("regionfs.seeds", Rounds.of(1, 32))));
   }
 
   @ParameterizedTest(name = "seed {0}")

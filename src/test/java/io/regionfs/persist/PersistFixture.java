@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.archive.Checksum;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.Progress;
+import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -25,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 abstract class PersistFixture {
   static final int LARGE = 100_000;
 
-  final long seed = Long.getLong("regionfs.seed", 79);
+  final long seed = Seeds.choose();
   final Random random = new Random(seed);
   @TempDir Path top;
   Path tree;
