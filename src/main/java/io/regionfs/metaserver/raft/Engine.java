@@ -229,10 +229,6 @@ final class Engine implements AutoCloseable {
     return node;
   }
 
-  PeerId self() {
-    return self;
-  }
-
   Configuration voters() {
     Configuration voters = node.getCurrentConf();
     return voters == null ? new Configuration() : voters;

@@ -2,7 +2,6 @@ package io.regionfs.verbs.soft;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.security.SecureRandom;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +19,6 @@ class MemoryTable {
 
   private volatile AtomicReferenceArray<@Nullable Node> buckets = new AtomicReferenceArray<>(1024);
   private volatile int size;
-  private final AtomicLong bytes = new AtomicLong();
 
   /** The memory with this key, or null. */
   @Nullable SoftMemoryRegion find(int key) {
@@ -54,7 +52,6 @@ class MemoryTable {
     int bucket = region.key() & (table.length() - 1);
     table.set(bucket, new Node(region, table.get(bucket)));
     size++;
-    bytes.addAndGet(region.getLength());
   }
 
   private void grow() {
@@ -76,7 +73,7 @@ class MemoryTable {
     for (Node n = table.get(bucket); n != null; n = n.next) {
       if (n.region == region) {
         size--;
-        bytes.addAndGet(-region.getLength());
+
       } else {
         kept = new Node(n.region, kept);
       }
@@ -86,9 +83,5 @@ class MemoryTable {
 
   int size() {
     return size;
-  }
-
-  long bytes() {
-    return bytes.get();
   }
 }

@@ -46,10 +46,6 @@ final class Responses {
     head++;
   }
 
-  void clear() {
-    head = tail;
-  }
-
   /** Whether there is room. This is always so if the peer keeps to the agreed number of READs. */
   boolean hasRoom() {
     return tail - head < ring.length - 2;

@@ -82,10 +82,6 @@ final class SoftConnectionId extends RdmaCmId
     setQp(pair);
   }
 
-  synchronized @Nullable SoftQueuePair queuePair() {
-    return queuePair;
-  }
-
   void event(EventType type, int status) {
     event(type, null, status, NOTHING);
   }

@@ -94,11 +94,6 @@ public class SoftDevice {
     return memory.size();
   }
 
-  /** Total size of the current registrations. */
-  public long registeredBytes() {
-    return memory.bytes();
-  }
-
   /** The only context of this device. All its users share it. */
   synchronized SoftContext context() throws IOException {
     SoftContext opened = context;
