@@ -267,7 +267,7 @@ public final class NodeCore {
                 flags.accessTimes() && !flags.readOnly(),
                 flags.replicas(),
                 flags.volumes()));
-    home().calls.closeRemovedBy(fileSystem::closeRemoved);
+    home().calls.finishRemovalsBy(this::finishRemovals);
     session.membership().start(this::load, new Duties());
     home().replicator.inventory().take();
     if (!flags.readOnlyHost()) {
@@ -370,6 +370,11 @@ public final class NodeCore {
         lent().regionCount(),
         fabric.description(),
         lent().isDraining());
+  }
+
+  private void finishRemovals() {
+    fileSystem().commitRemovals();
+    metadata.forEachDead(lent()::drop);
   }
 
   /** Does what the metadata service asks of this node. */

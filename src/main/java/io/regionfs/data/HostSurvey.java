@@ -133,11 +133,14 @@ public final class HostSurvey {
   }
 
   /**
-   * A removal or a move returns before the backups are freed, and another host may hold back the
-   * file's last close. Has all hosts finish that, so that later answers show the memory.
+   * A removal or a move may return before its memory is free: the removal may be in a journal, the
+   * file's last close may be held back, and small files and backups are freed later. Has all hosts
+   * finish that, so that later answers show the memory.
    */
   public void awaitRemovals() {
-    Answers unused = ask(lenders(host -> true), this::isAvoided, true);
+    List<ClusterNode> hosts = lenders(host -> true);
+    Answers unused = ask(hosts, this::isAvoided, true);
+    unused = ask(hosts, this::isAvoided, true); // homes free what others have just committed
   }
 
   private Answers ask(

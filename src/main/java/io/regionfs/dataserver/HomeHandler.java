@@ -121,9 +121,9 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     cache = now;
   }
 
-  /** Sets what sends the closes of removed files that this node holds back. The task may wait. */
-  public void closeRemovedBy(Runnable task) {
-    loadCalls.closeRemovedBy(task);
+  /** Sets what commits this node's removals and frees its dead files. The task may wait. */
+  public void finishRemovalsBy(Runnable task) {
+    loadCalls.finishRemovalsBy(task);
   }
 
   /** To be called before the first call arrives. */

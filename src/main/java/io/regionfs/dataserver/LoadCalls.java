@@ -1,5 +1,6 @@
 package io.regionfs.dataserver;
 
+import io.regionfs.model.FsException;
 import io.regionfs.proto.AskLoad;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.HostLoad;
@@ -11,16 +12,20 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Tells other hosts how much memory this one has now. Never makes the calling thread wait. */
 final class LoadCalls implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(LoadCalls.class);
+
   /** Shorter than the deadline of a call. A removal may be waiting for a silent host. */
   private static final Duration REMOVALS = Duration.ofMillis(1500);
 
   private final LentMemory memory;
   private final @Nullable Replicator replicator;
   private final Workers workers;
-  private volatile Runnable closeRemoved = () -> {};
+  private volatile Runnable finishRemovals = () -> {};
 
   LoadCalls(LentMemory memory, @Nullable Replicator replicator) {
     this.memory = memory;
@@ -28,8 +33,8 @@ final class LoadCalls implements AutoCloseable {
     this.workers = new Workers(memory.environment(), "home-load", 1);
   }
 
-  void closeRemovedBy(Runnable task) {
-    closeRemoved = task;
+  void finishRemovalsBy(Runnable task) {
+    finishRemovals = task;
   }
 
   void answer(AskLoad ask, Consumer<Reply> reply) {
@@ -43,7 +48,11 @@ final class LoadCalls implements AutoCloseable {
     var unused = freed.thenRun(() -> reply.accept(load()));
     workers.executeUnlessClosed(
         () -> {
-          closeRemoved.run();
+          try {
+            finishRemovals.run();
+          } catch (FsException e) {
+            LOG.debug("Removed files may still hold memory: {}", e.getMessage());
+          }
           backups.afterDrops(() -> freed.complete(true));
         });
   }

@@ -1,9 +1,12 @@
 package io.regionfs.fs;
 
+import io.regionfs.data.HostSurvey;
 import io.regionfs.data.Regions;
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Metadata.Closing;
 import io.regionfs.meta.Metadata.Removal;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
@@ -13,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,6 +41,7 @@ final class CloseQueue implements AutoCloseable {
 
   private final Metadata metadata;
   private final Regions regions;
+  private final NodeId self;
   private final Consumer<OpenInode> settled;
   private final Workers workers;
 
@@ -44,11 +49,43 @@ final class CloseQueue implements AutoCloseable {
    * @param settled called with each inode after the service has been told of its close
    */
   CloseQueue(
-      Environment environment, Metadata metadata, Regions regions, Consumer<OpenInode> settled) {
+      Environment environment,
+      Metadata metadata,
+      Regions regions,
+      NodeId self,
+      Consumer<OpenInode> settled) {
     this.metadata = metadata;
     this.regions = regions;
+    this.self = self;
     this.settled = settled;
     this.workers = new Workers(environment, "regionfs-closing", 2);
+  }
+
+  /**
+   * As {@link #drop(Removal)}, but makes no call for a small file of a host with plenty of room.
+   * That host hears of all its dead files with its next renewal, or {@linkplain
+   * HostSurvey#awaitRemovals when a writer needs their memory}.
+   *
+   * @param before the file that the name had; null: not known
+   */
+  void drop(Removal removal, @Nullable Attributes before) {
+    if (before == null || !before.inode().equals(removal.dead()) || !mayBeFreedLater(before)) {
+      drop(removal);
+    }
+  }
+
+  private boolean mayBeFreedLater(Attributes file) {
+    if (file.home().equals(self)
+        || file.atHome()
+        || file.allocatedBytes() > SmallFiles.MOST_FILE_BYTES) {
+      return false;
+    }
+    try {
+      ClusterNode home = metadata.node(file.home());
+      return home.hasRoomFor(home.capacityBytes() / 4);
+    } catch (FsException e) {
+      return false; // the call will meet this failure, too
+    }
   }
 
   /** Tells the hosts of its parts that an inode has no names and no opens left. */

@@ -67,7 +67,8 @@ final class OpenInodes implements AutoCloseable {
     this.metadata = metadata;
     this.regions = regions;
     this.survivors = new SurvivingOpens(environment, regions, inode -> release(inode, true));
-    this.closeQueue = new CloseQueue(environment, metadata, regions, this::removeIfUnused);
+    this.closeQueue =
+        new CloseQueue(environment, metadata, regions, policy.self(), this::removeIfUnused);
     this.deferred = new DeferredCloses(environment, metadata, closeQueue, policy.self());
     this.reads = new UnreportedReads(environment, metadata, closeQueue::later);
   }
@@ -347,9 +348,9 @@ final class OpenInodes implements AutoCloseable {
     }
   }
 
-  /** Tells the home that an inode has no names and no opens left. */
-  void drop(Removal removal) {
-    closeQueue.drop(removal);
+  /** See {@link CloseQueue#drop(Removal, Attributes)}. */
+  void drop(Removal removal, @Nullable Attributes before) {
+    closeQueue.drop(removal, before);
   }
 
   DeferredCloses deferredCloses() {
@@ -365,7 +366,7 @@ final class OpenInodes implements AutoCloseable {
     deferred.close();
     for (OpenInode inode : List.copyOf(table.values())) {
       try {
-        drop(inode.releaseAll());
+        closeQueue.drop(inode.releaseAll());
       } catch (FsException e) {
         LOG.warn("inode {} stays open until the lease ends: {}", inode.id(), e.getMessage());
       }

@@ -268,13 +268,19 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void unlink(InodeId parent, Name name) {
     InodeId removed = metadata.cachedChild(parent, name);
-    inodes.drop(metadata.unlink(parent, name));
+    Attributes before = leased(removed);
+    inodes.drop(metadata.unlink(parent, name), before);
     inodes.deferredCloses().sendRemoved(removed);
   }
 
-  /** Sends the deferred closes of files that other hosts may have removed, which frees them. */
-  public void closeRemoved() {
+  private @Nullable Attributes leased(@Nullable InodeId inode) {
+    return inode == null ? null : metadata.leasedAttributes(inode);
+  }
+
+  /** Commits the journal, and the deferred closes of files that other hosts may have removed. */
+  public void commitRemovals() {
     inodes.deferredCloses().sendRemoved(null);
+    metadata.sync();
   }
 
   @Override
@@ -285,7 +291,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void rename(InodeId oldParent, Name oldName, InodeId newParent, Name newName, int flags) {
     InodeId replaced = metadata.cachedChild(newParent, newName);
-    inodes.drop(metadata.rename(oldParent, oldName, newParent, newName, flags));
+    Attributes before = leased(replaced);
+    inodes.drop(metadata.rename(oldParent, oldName, newParent, newName, flags), before);
     if (replaced != null) {
       inodes.deferredCloses().sendRemoved(replaced);
     }

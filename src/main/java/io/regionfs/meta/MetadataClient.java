@@ -14,6 +14,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.BlockedPaths;
 import io.regionfs.proto.ChangeCache;
+import io.regionfs.proto.DeadInodesQuery;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
@@ -666,6 +667,19 @@ public final class MetadataClient implements Metadata {
   /** Changes the tree of a cache. Returns the subdirectories among the entries. */
   public List<DirectoryEntry> changeCache(ChangeCache.Builder change) {
     return commands.send(Operation.newBuilder().setChangeCache(change)).getPage().getEntriesList();
+  }
+
+  /** Visits the removed files whose memory this node may still hold. An older service refuses. */
+  public void forEachDead(Consumer<InodeId> visit) {
+    DeadInodesQuery.Builder rest = DeadInodesQuery.newBuilder().setHome(commands.self().value());
+    List<Long> dead;
+    do {
+      dead = ask(Query.newBuilder().setDeadInodes(rest)).getDeadInodes().getInodesList();
+      for (long inode : dead) {
+        visit.accept(new InodeId(inode));
+        rest.setAfter(inode);
+      }
+    } while (!dead.isEmpty());
   }
 
   /** All caches. */

@@ -113,6 +113,8 @@ final class RequestRouter {
     return switch (request.getQuery().getQueryCase()) {
       case SPACE -> barrier.thenApply(passed -> now.members.space(request.getQuery().getSpaceAt()));
       case NODES -> barrier.thenApply(passed -> now.members.list());
+      case DEAD_INODES ->
+          barrier.thenApply(passed -> now.members.dead(request.getQuery().getDeadInodes()));
       case EVICTING_DIRECTORIES -> barrier.thenApply(passed -> now.evictions.list());
       case SERVICE -> barrier.thenApply(passed -> report(now));
       case FILE_COUNTS ->

@@ -16,7 +16,9 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Create;
+import io.regionfs.proto.DeadInodesQuery;
 import io.regionfs.proto.ExpireNode;
+import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Membership;
 import io.regionfs.proto.NodeInfo;
 import io.regionfs.proto.NodeList;
@@ -149,6 +151,12 @@ public final class NodeMembership {
   public String clusterId() {
     String founded = names.clusterId();
     return founded.isEmpty() ? configuredId : founded;
+  }
+
+  /** Answers a home that cannot wait for its next renewal. */
+  public Reply dead(DeadInodesQuery query) {
+    List<Long> dead = names.inodes().deadAfter(query.getHome(), query.getAfter(), MAX_DEAD_INODES);
+    return Reply.newBuilder().setDeadInodes(InodeList.newBuilder().addAllInodes(dead)).build();
   }
 
   /**

@@ -397,8 +397,13 @@ public final class Inodes {
 
   /** Returns dead inodes of a home, up to the limit. */
   public List<Long> dead(int home, int limit) {
+    return deadAfter(home, 0, limit);
+  }
+
+  /** The same from an inode number on, in ascending order. */
+  public List<Long> deadAfter(int home, long after, int limit) {
     NavigableSet<Long> dead = deadByHome.get(home);
-    return dead == null ? List.of() : dead.stream().limit(limit).toList();
+    return dead == null ? List.of() : dead.tailSet(after, false).stream().limit(limit).toList();
   }
 
   /** Adds the numbers of inodes that commands remove from now on to a set. */

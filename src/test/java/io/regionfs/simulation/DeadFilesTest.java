@@ -1,0 +1,110 @@
+package io.regionfs.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** When a home frees the files that another host has removed. */
+@SuppressWarnings("NullAway.Init") // start sets them
+class DeadFilesTest extends WorstMoments {
+  private static final int KIB = 1 << 10;
+  private static final int HOST_KIB = 8 << 10;
+
+  private NodeHost home;
+  private NodeHost remover;
+  private InodeId top;
+
+  /** Only the home lends memory. */
+  private void start(String... optionsOfRemover) {
+    home = cluster.add(HOST_KIB * KIB, "dirsync");
+    remover = cluster.add(0, optionsOfRemover);
+    top = directory(home.node());
+  }
+
+  @Test
+  void smallFilesCostNoCallAndAreFreedWithARenewal() {
+    start("dirsync");
+    writeAll(20, 4);
+    cluster.awaitRenewals();
+    List<Network.Call> drops = cluster.network.record(call -> call.request().getHome().hasDrop());
+
+    removeAll(20);
+    cluster.pass(Duration.ofSeconds(1));
+
+    assertThat(drops).isEmpty();
+    assertThat(home.lent().usedBytes()).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 512", "120, 64"})
+  void aLargeFileAndAFileOfAFullHostAreFreedAtOnce(int files, int kibibytes) {
+    start("dirsync");
+    writeAll(files, kibibytes);
+    cluster.pass(Duration.ofSeconds(3));
+    long used = home.lent().usedBytes();
+
+    removeAll(1);
+
+    assertThat(home.lent().usedBytes()).isEqualTo(used - (long) kibibytes * KIB);
+  }
+
+  /** More files than one answer of the service lists. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aWriterGetsTheMemoryOfRemovedFilesAtOnce(boolean delegated) {
+    start(delegated ? new String[0] : new String[] {"dirsync"});
+    writeAll(1100, 4);
+    cluster.pass(Duration.ofSeconds(3));
+    var unused =
+        cluster.network.intercept(
+            (call, responder, next) ->
+                next.handle(
+                    call.request(),
+                    call.request().getMembership().hasRenew()
+                        ? reply -> {
+                          var without = reply.toBuilder();
+                          without.getRenewedBuilder().clearDeadInodes();
+                          responder.reply(without.build());
+                        }
+                        : responder));
+
+    removeAll(1100);
+
+    assertThat(cluster.consensus.holderOf(top).equals(remover.id())).isEqualTo(delegated);
+    write(InodeId.ROOT, NAME, HOST_KIB);
+    assertThat(home.lent().regionCount()).isOne();
+  }
+
+  private void writeAll(int files, int kibibytes) {
+    for (int i = 0; i < files; i++) {
+      write(top, Name.of("old" + i), kibibytes);
+    }
+  }
+
+  private void write(InodeId directory, Name name, int kibibytes) {
+    Program writer = new Program(home.node());
+    int block = Math.min(kibibytes, 64) * KIB;
+    try (OpenFile file =
+        home.files().create(directory, name, 0666, Program.O_RDWR, Program.CALLER).file()) {
+      for (int at = 0; at < kibibytes * KIB; at += block) {
+        writer.write(file, at, block, 1, false);
+      }
+    }
+  }
+
+  /** The kernel looks each name up first. */
+  private void removeAll(int files) {
+    for (int i = 0; i < files; i++) {
+      var unused = remover.files().lookup(top, Name.of("old" + i));
+      remover.files().unlink(top, Name.of("old" + i));
+    }
+  }
+}
