@@ -34,7 +34,8 @@ final class RemoteReader {
     while (true) {
       long end = Math.min(wantedEnd, endOf(word));
       ExposureMap map = transfer.exposures();
-      boolean known = offset < end && !mayGoOn(word, wantedEnd) && map.covers(offset, end, false);
+      boolean known =
+          offset < end && !Slot.mayGoOn(word, wantedEnd) && map.covers(offset, end, false);
       if (!fresh && !known) {
         word = transfer.refreshTo(wantedEnd);
         fresh = true;
@@ -57,12 +58,8 @@ final class RemoteReader {
       }
 
       word = now;
-      fresh = !mayGoOn(now, wantedEnd);
+      fresh = !Slot.mayGoOn(now, wantedEnd);
     }
-  }
-
-  private static boolean mayGoOn(long word, long wantedEnd) {
-    return Slot.isDirect(word) && Slot.sizeOf(word) < wantedEnd;
   }
 
   private static long endOf(long word) {

@@ -5,7 +5,6 @@ import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.Region.Turn;
 import io.regionfs.data.Transfer.Local;
-import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -216,15 +215,15 @@ final class RemoteRegion implements Region {
   }
 
   /**
-   * As {@link #untilDone}, for an attempt that only reads, and reads the slot. A card goes on
-   * serving a stopped process that a backup has replaced. So the result counts only if the home has
-   * lately answered a call.
+   * As {@link #untilDone}, for an attempt that only reads, and reads the slot or calls. A card goes
+   * on serving a stopped process that a backup has replaced. So the result counts only if the home
+   * has lately answered a call.
    */
   private <T> T untilRead(Attempt<T> attempt) {
     return untilDone(
         transfer -> {
           T result = attempt.with(transfer);
-          if (Slot.stateOf(transfer.slot(Slot.STATE)) != Slot.ALONE && target.copy() == 0) {
+          if (transfer.hasSeenCopies() && target.copy() == 0) {
             long now = homes.environment().nanos();
             if (transfer.region().mayBeReplacedAt(now)) {
               var unused = transfer.askStat();
@@ -371,24 +370,13 @@ final class RemoteRegion implements Region {
 
   @Override
   public RegionStat stat() {
-    return untilRead(
-        transfer -> {
-          long word = transfer.refresh();
-          if (Slot.isDirect(word)) {
-            return Messages.regionStat(transfer.askStat());
-          }
-          return new RegionStat(
-              Slot.sizeOf(word),
-              transfer.slot(Slot.ALLOCATED),
-              Slot.instant(transfer.slot(Slot.MTIME)),
-              Slot.instant(transfer.slot(Slot.CTIME)));
-        });
+    return untilRead(Transfer::stat);
   }
 
   @Override
   public boolean isPassedThroughAtHome() {
     RemoteRegionState at = state;
-    return at != null && at.sizeWord() != RemoteRegionState.UNKNOWN && Slot.isDirect(at.sizeWord());
+    return at != null && at.isDirect();
   }
 
   @Override

@@ -133,6 +133,12 @@ final class RemoteRegionState {
     return sizeWord;
   }
 
+  /** Whether the region was direct when its size word was last seen. */
+  boolean isDirect() {
+    long word = sizeWord;
+    return word != UNKNOWN && Slot.isDirect(word);
+  }
+
   /**
    * With a new epoch, the home has withdrawn the exposures at the end of the region. Using one
    * would break the connection.

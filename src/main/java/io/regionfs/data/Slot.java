@@ -99,6 +99,11 @@ public final class Slot {
     return (word & DIRECT) != 0;
   }
 
+  /** Whether only the home can tell if the region reaches {@code end}. */
+  static boolean mayGoOn(long word, long end) {
+    return isDirect(word) && sizeOf(word) < end;
+  }
+
   public static long word(int epoch, long size) {
     return ((long) epoch << EPOCH_SHIFT) | size;
   }

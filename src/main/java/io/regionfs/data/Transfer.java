@@ -2,10 +2,12 @@ package io.regionfs.data;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.ExposureMap.Entry;
+import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NotPrimaryException;
+import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Exposures;
@@ -77,6 +79,7 @@ final class Transfer implements AutoCloseable {
   private long loan;
 
   private long oldestRound = Long.MAX_VALUE;
+  private boolean seenCopies;
 
   @MustBeClosed
   private Transfer(Source source, RemoteRegionState region) {
@@ -231,22 +234,55 @@ final class Transfer implements AutoCloseable {
   }
 
   /**
-   * Reads the slot, and returns a size word that tells whether the file reaches {@code end}. In a
-   * direct region, the size in the slot may be too small. Then this method asks the home, which
-   * updates the slot, and reads the slot again.
+   * Returns a new size word that tells whether the file reaches {@code end}. In a direct region,
+   * the size in the slot may be too small. Then this method asks the home, which updates the slot.
    */
   long refreshTo(long end) throws TransferException, RpcException, InterruptedException {
-    long word = refresh();
-    if (!Slot.isDirect(word) || end <= Slot.sizeOf(word)) {
-      return word;
+    if (!Slot.mayGoOn(region.sizeWord(), end)) {
+      long word = refresh();
+      if (!Slot.mayGoOn(word, end)) {
+        return word;
+      }
     }
-    Settle unused = askStat();
-    return refresh();
+    return sizeWordOf(askStat());
+  }
+
+  /** The region's size and times. Those of a direct region are known only to its home. */
+  RegionStat stat() throws TransferException, RpcException, InterruptedException {
+    if (!region.isDirect()) {
+      long word = refresh();
+      if (!Slot.isDirect(word)) {
+        return new RegionStat(
+            Slot.sizeOf(word),
+            slot(Slot.ALLOCATED),
+            Slot.instant(slot(Slot.MTIME)),
+            Slot.instant(slot(Slot.CTIME)));
+      }
+    }
+    HomeReply reply = askStat();
+    long unused = sizeWordOf(reply); // shows when the region has ceased to be direct
+    return Messages.regionStat(reply.getStat());
   }
 
   /** Asks the home for the region's size and times. */
-  Settle askStat() throws RpcException, InterruptedException {
-    return call(HomeCall.newBuilder().setStat(Ping.getDefaultInstance()), 0).getStat();
+  HomeReply askStat() throws RpcException, InterruptedException {
+    return call(HomeCall.newBuilder().setStat(Ping.getDefaultInstance()), 0);
+  }
+
+  /** As {@link #slotRead}, for an answer to {@link #askStat}. */
+  private long sizeWordOf(HomeReply reply) throws TransferException, InterruptedException {
+    if (!reply.hasStatSizeWord()) {
+      return refresh();
+    }
+    Settle stat = reply.getStat();
+    region.sizeWord(reply.getStatSizeWord());
+    region.times(Messages.nanos(stat.getMtime()), Messages.nanos(stat.getCtime()));
+    return reply.getStatSizeWord();
+  }
+
+  /** Whether the slot that this attempt has read last was that of a region with other copies. */
+  boolean hasSeenCopies() {
+    return seenCopies;
   }
 
   /** Executes the batch, if the operation may still be made ({@link AttemptGuard}). */
@@ -287,6 +323,7 @@ final class Transfer implements AutoCloseable {
     if (source.target().layoutVersion() < least) {
       throw new NotPrimaryException(inode(), least);
     }
+    seenCopies = Slot.stateOf(slot(Slot.STATE)) != Slot.ALONE;
     long word = slot(Slot.SIZE);
     region.sizeWord(word);
     region.times(slot(Slot.MTIME), slot(Slot.CTIME));

@@ -100,8 +100,8 @@ final class HomeReplies {
 
   static Reply stat(LentRegion region, InodeId inode) {
     boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
-    return reply(
-        HomeReply.newBuilder().setDirect(direct).setStat(Messages.settle(inode, region.stat())));
+    HomeReply.Builder stat = HomeReply.newBuilder().setStat(Messages.settle(inode, region.stat()));
+    return reply(stat.setDirect(direct).setStatSizeWord(region.slot().sizeWord().get()));
   }
 
   static Reply cache(CacheReply answer) {
