@@ -32,6 +32,9 @@ final class MultipartRegion implements Region {
   private final TurnFences fences;
   private volatile KnownSize known = KnownSize.NONE;
 
+  /** The end of the last write if that has extended the file; otherwise -1. */
+  private volatile long extendedTo = -1;
+
   /**
    * @param parts {@link #close} closes them
    */
@@ -111,8 +114,12 @@ final class MultipartRegion implements Region {
   public void write(long offset, TransferBuffer source, int position, int length) {
     OffsetChecks.checkWrite(offset, length);
     long end = offset + length;
-    boolean done = length == 0;
+    // A write that continues a sequence need not read the size first, because its turn tells it.
+    boolean done =
+        length == 0
+            || (offset == extendedTo && tryExtend(offset, offset, source, position, length));
     while (!done) {
+      extendedTo = -1;
       KnownSize size = sizeFor(end);
       if (end <= size.bytes()) {
         List<Piece> pieces = parts.pieces(offset, end);
@@ -120,27 +127,31 @@ final class MultipartRegion implements Region {
         overwrite(pieces, offset, source, position, PageRuns.whole(length));
         done = confirmSize(size, pieces);
       } else {
-        done =
-            SizeChange.call(
-                parts,
-                fences,
-                end - size.bytes(),
-                turn -> extendBy(turn, size, offset, source, position, length));
+        done = tryExtend(size.bytes(), offset, source, position, length);
       }
     }
   }
 
-  /** Returns false if the size has changed so that the write has to begin again. */
-  private boolean extendBy(
-      SizeChange turn,
-      KnownSize before,
-      long offset,
-      TransferBuffer source,
-      int position,
-      int length) {
-    if (turn.size() >= offset + length || turn.size() < before.bytes()) {
-      return false;
-    }
+  /** Returns false if the file is now shorter than {@code size}, or reaches the write's end. */
+  private boolean tryExtend(
+      long size, long offset, TransferBuffer source, int position, int length) {
+    long end = offset + length;
+    return SizeChange.call(
+        parts,
+        fences,
+        end - size,
+        turn -> {
+          boolean fits = turn.size() >= size && turn.size() < end;
+          if (fits) {
+            extend(turn, offset, source, position, length);
+            extendedTo = end;
+          }
+          return fits;
+        });
+  }
+
+  private void extend(
+      SizeChange turn, long offset, TransferBuffer source, int position, int length) {
     if (offset < turn.size()) {
       try {
         reserve(parts.pieces(offset, offset + length));
@@ -152,7 +163,6 @@ final class MultipartRegion implements Region {
       }
     }
     long unused = turn.write(offset, source, position, length, 0);
-    return true;
   }
 
   /** Gets memory for all pieces before the first is written, so that ENOSPC changes no byte. */

@@ -32,6 +32,7 @@ import io.regionfs.proto.WriteLeaseEnd;
 import io.regionfs.replication.Backup;
 import io.regionfs.replication.PrimaryReplica;
 import io.regionfs.replication.WriteLeaseHolder;
+import io.regionfs.rpc.RpcTransport;
 import io.regionfs.store.AppendLock;
 import io.regionfs.store.AppendLog;
 import io.regionfs.store.BackupReplicas;
@@ -93,9 +94,23 @@ final class DataCalls {
               && call.getCopy() == 0
               && memory.findOrNull(new InodeId(call.getInode())) != null;
       case APPEND -> !memory.sharesSizesByDevice() && canAppendAtOnce(call);
+      case RESERVE_APPEND, COMMIT_APPEND ->
+          !memory.sharesSizesByDevice() && call.getCopy() == 0 && !hasCopies(call);
+      case READ_FILES -> canReadAtOnce(call.getReadFiles());
       case GROW -> call.getWriteLease() == 0 && !memory.sharesSizesByDevice();
       default -> false;
     };
+  }
+
+  /** One file that fits the reply needs no registered memory. */
+  private boolean canReadAtOnce(ReadFiles ask) {
+    LentRegion region =
+        ask.getInodesCount() == 1 && ask.getReleasedCount() == 0 && !ask.getCached()
+            ? memory.findOrNull(new InodeId(ask.getInodes(0)))
+            : null;
+    return region != null
+        && !region.isBusy()
+        && region.slot().size() <= RpcTransport.MAX_MESSAGE_BYTES / 2;
   }
 
   private boolean canAppendAtOnce(HomeCall call) {

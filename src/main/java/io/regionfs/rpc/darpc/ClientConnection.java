@@ -44,6 +44,7 @@ final class ClientConnection extends RpcEndpoint {
   private final DarpcOptions options;
   private final ClusterSecret secret;
   private final Consumer<ClientConnection> whenLost;
+  private final Consumer<IbvWC> dispatch = this::dispatch;
   private final Map<Integer, PendingCall> pending = new ConcurrentHashMap<>();
   private final LateReplies late = new LateReplies(pending, ServerConnection.MAX_UNANSWERED);
 
@@ -258,9 +259,9 @@ final class ClientConnection extends RpcEndpoint {
   private void drive(int millis) {
     try {
       if (millis > 0) {
-        queue().await(millis, this::dispatch);
+        queue().await(millis, dispatch);
       } else {
-        queue().poll(this::dispatch);
+        queue().poll(dispatch);
       }
     } catch (IOException e) {
       lose("completion queue: " + e.getMessage());

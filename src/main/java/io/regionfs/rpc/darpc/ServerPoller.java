@@ -7,6 +7,7 @@ import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,6 +31,7 @@ final class ServerPoller implements AutoCloseable {
   /** Held while completions are polled and dispatched. */
   private final Object polling = new Object();
 
+  private final Consumer<IbvWC> dispatch = this::dispatch;
   private volatile boolean stopped;
 
   ServerPoller(IbvContext device, DarpcOptions options, String name) throws IOException {
@@ -65,7 +67,7 @@ final class ServerPoller implements AutoCloseable {
       } finally {
         synchronized (polling) {
           if (!failed()) {
-            queue.poll(this::dispatch);
+            queue.poll(dispatch);
           }
         }
         connections.values().remove(connection);
@@ -87,11 +89,11 @@ final class ServerPoller implements AutoCloseable {
 
   private void serve() throws IOException {
     synchronized (polling) {
-      if (queue.pollBriefly(this::dispatch) > 0) {
+      if (queue.pollBriefly(dispatch) > 0) {
         return;
       }
       queue.arm();
-      if (queue.poll(this::dispatch) > 0) {
+      if (queue.poll(dispatch) > 0) {
         return;
       }
     }
@@ -100,7 +102,7 @@ final class ServerPoller implements AutoCloseable {
       if (event) {
         queue.acknowledge();
       }
-      queue.poll(this::dispatch);
+      queue.poll(dispatch);
     }
   }
 
