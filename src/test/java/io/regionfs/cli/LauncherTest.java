@@ -86,7 +86,7 @@ class LauncherTest {
     assertThat(launch("meta -f", "OMP_NUM_THREADS=1"))
         .contains(C2, "Tier3Invocation", "Tier4Invocation");
     assertThat(launch("mount -f --after-crash"))
-        .contains(C2, "Tier4Invocation")
+        .contains(C2, "Tier4Invocation", "MaxInlineLevel")
         .doesNotContain("Tier3Invocation");
     assertThat(launch("status")).contains(C1);
     assertThat(launch("mount -f", "REGIONFS_COMPILER=c1")).contains(C1, EARLY);
