@@ -56,6 +56,14 @@ wait_for() {
   done
 }
 
+# timed FILE COMMAND...: writes there how many seconds it took.
+timed() {
+  local file=$1 begin=$EPOCHREALTIME
+  shift
+  "$@" >/dev/null
+  awk -v begin="$begin" -v end="$EPOCHREALTIME" 'BEGIN { print end - begin }' >"$file"
+}
+
 # Prints a command, then runs it: what the user sees is what happens.
 show() {
   printf '$ %s\n' "$*"

@@ -21,6 +21,7 @@ BEGIN, END = "<!-- figures: written by scripts/bench.d/publish.py -->\n", "<!-- 
 STORE = "scripts/bench.d/published.json"
 MIN_ROUNDS = 3
 UNCACHED = "_uncached"
+WITH_C2 = ", C2"
 # The releases of Linux whose features the ordinary users of 'programs' have.
 USERS = ("6.8", "5.15")
 HEADINGS = {"s": "seconds", "per s": "operations/s"}
@@ -174,24 +175,30 @@ def mean(ratios: Sequence[float | None]) -> str:
 
 
 def summary(groups: Groups, picture: str, brief: bool = False) -> str:
+    """The brief table has the clusters with C2 as a column, and the ordinary users only for programs."""
+
     def line(title: str, rows: Sequence[Row], ours: str = "regionfs") -> list[str]:
         as_root = ours == "regionfs"
         ratios = [(ratio, row.workload) for row in rows if (ratio := row.speed_up if as_root else row.over_peers(ours))]
         if len(ratios) < len(rows):
             return []
         worst, workload = min(ratios)
+        with_c2 = groups.get(title + WITH_C2) if brief else None
         return [
-            title, mean([ratio for ratio, _ in ratios]), mean([row.over_peers("new") for row in rows]) if as_root else "",
+            title, mean([ratio for ratio, _ in ratios]), mean([row.speed_up for row in with_c2]) if with_c2 else "",
+            mean([row.over_peers("new") for row in rows]) if as_root else "",
             "" if brief else mean([row.over_peers(ours, UNCACHED) for row in rows]),
             "" if brief else f"{sum(ratio < 1 for ratio, _ in ratios)} of {len(rows)}", f"{times(worst)}: {workload}"]
 
     lines = []
     for title, rows in groups.items():
+        if brief and title.endswith(WITH_C2):
+            continue
         lines.append(line(title, rows))
-        if not brief or title == SECTIONS[0].title:
+        if not brief or title == section_of("programs_sed").title:
             lines += [line(f"The same without root, imitating Linux {release}", rows, f"user_{release}") for release in USERS]
     head = [
-        "Workloads", "Speed-up over the fastest peer", "On a new cluster", "Over peers without caches", "RegionFS is slower in",
+        "Workloads", "Speed-up", "With C2", "On a new cluster", "Over peers without caches", "RegionFS is slower in",
         "Worst case"]
     return f"{table(head, [each for each in lines if each])}\n\n![Speed-up over the fastest peer, for each workload]({picture})"
 

@@ -162,6 +162,10 @@ def pool():
     compared("copies_write_1m", 0.45)
     compared("stripes_read_1m", 1)
     compared("stripes_write_1m", 1)
+    plain = 256 * 2**20 / 1e6 / median_of(lambda r: number(f"pool.new_plain.{r}"))
+    for name, stripes in ("stripes_new", "2"), ("stripes_new_64k", "2x64K"):
+        rate = 256 * 2**20 / 1e6 / median_of(lambda r: number(f"pool.new_{stripes}.{r}"))
+        figures[name] = {"ratio": rate / plain, "at_least": 0.9, "MB_per_s": rate, "plain_MB_per_s": plain}
     compared("stripes_read_link", 1.5)
     compared("stripes_write_link", 1.5)
     for step, with_copies in (("create", 0.4), ("stat", 0.8), ("read", 0.8), ("unlink", 0.4)):

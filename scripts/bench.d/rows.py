@@ -63,6 +63,7 @@ JOBS = {
     "checkpoint": "checkpoint of 64 MiB"}
 
 SECTIONS = (
+    Section("peers", "Large transfers", {f"far_{kind}_1m": f"sequential remote {kind}s, MB/s" for kind in ("read", "write")}),
     Section("programs", "Programs on one host", {
         "programs_sed": "`sed` on 100 MB, s",
         "programs_gawk": "`gawk` on 100 MB, s",
@@ -81,7 +82,7 @@ SECTIONS = (
         "programs_tail_far": "appends from another host beside `tail -f`, rate vs. running alone"}),
     *(Section(f"jobs_{cluster}", f"Jobs on {hosts}", {f"jobs_{cluster}_{job}": f"{label}, s" for job, label in JOBS.items()})
       for cluster, hosts in JOB_CLUSTERS.items()),
-    Section("peers", "Small files and raw transfers", {
+    Section("peers", "Small files and random access", {
         **{f"small_{step}_{count}": f"{text}, local file of 4 KiB, {programs}, per s"
            for step, text in SMALL_FILE_STEPS.items() for count, programs in PROGRAMS.items()},
         "tree_untar": "`tar -x` of 1,500 local files, s",
@@ -90,8 +91,7 @@ SECTIONS = (
         "tree_remove": "`rm -r` of 1,500 local files, s",
         **{f"far_{kind}_4k_{count}": f"random remote {text} of 4 KiB, {programs}, per s"
            for kind, text in (("read", "reads"), ("write", "writes"), ("synced", "`O_SYNC` writes"))
-           for count, programs in PROGRAMS.items()},
-        **{f"far_{kind}_1m": f"sequential remote {kind}s, MB/s" for kind in ("read", "write")}}),
+           for count, programs in PROGRAMS.items()}}),
     Section("sealed", "Sealed files", {
         "sealed_8_hosts": "8 hosts read one sealed file over 400 Mbit/s, time vs. one host",
         "sealed_home_sends": "bytes that the home sends meanwhile, to the file's size",
@@ -141,6 +141,8 @@ SECTIONS = (
         **{f"copies_{step}_small": f"2 copies: {text}, files of 4 KiB, rate" for step, text in SMALL_FILE_STEPS.items()},
         **{f"stripes_{kind}_{row}": f"2 stripes: {kind}s of 1 MiB{links}, rate"
            for row, links in (("1m", ""), ("link", " over links of 1.6 Gbit/s")) for kind in ("read", "write")},
+        "stripes_new": "2 stripes: write a new file, rate",
+        "stripes_new_64k": "2 stripes of 64 KiB: write a new file, rate",
         **{f"quota_{step}_small": f"quota: {text}, files of 4 KiB, rate" for step, text in SMALL_FILE_STEPS.items()},
         "move": "move a file, throughput vs. bare RDMA reads",
         "read_during_move": "read a file while it moves, throughput vs. before"},
@@ -215,7 +217,7 @@ ALWAYS_SHOWN = {
     "small_create_1", "far_synced_4k_1", "far_read_4k_1", "far_read_1m", "far_write_1m",
     "sealed_8_hosts", "origin_first_epoch", "origin_later_epochs", "sequential_read", "sequential_read_direct",
     "home_read_4k", "home_read_1m", "copies_write_4k", "copies_write_1m", "copies_create_small", "copies_unlink_small",
-    "stripes_read_link", "move", "read_during_move", "encrypted_calls", "encrypted_read_4k", "encrypted_read_1m",
+    "stripes_new", "stripes_read_link", "move", "read_during_move", "encrypted_calls", "encrypted_read_4k", "encrypted_read_1m",
     "persist_disk_large", "persist_bucket_small", "persist_memory", "objects_time", "objects_heap",
     "library_read_4k", "fail_over", "restart_planned", "requests_read_1", "requests_write_1", "requests_mixed_1", "up_1_host",
     *(f"{device}_read_{block}" for device in ("device", "siw", "rxe") for block in BLOCKS)}
