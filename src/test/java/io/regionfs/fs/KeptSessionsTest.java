@@ -119,9 +119,11 @@ class KeptSessionsTest {
   @ValueSource(booleans = {false, true})
   @Tag("slow")
   void aRemovalThatMeetsTheEndOfTheSessionFreesTheMemoryAtOnce(boolean replaces) {
+    String large = "x".repeat((int) SmallFiles.MOST_FILE_BYTES + 1); // a small file is freed later
     for (int micros = 190_000; micros < 205_000; micros += 250) {
       var unused = files(home).make("next", "");
       rewriteInTurn(writer);
+      rewrite(writer, large);
       cluster.pass(Duration.ofNanos(1000L * micros));
       unused = files(writer).lookup("file").inode();
 
