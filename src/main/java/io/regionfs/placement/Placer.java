@@ -10,6 +10,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 
 /**
@@ -81,16 +82,22 @@ public final class Placer {
 
   /**
    * The next primary of a part that has outgrown its host. A backup of the part has its bytes
-   * already, and needs room only for the new ones.
+   * already, and needs room only for the new ones. A part without bytes may take a host's last
+   * sixteenth, as a new file may.
    */
   public Optional<NodeId> forGrowth(Layout layout, int part, long heldBytes, long neededBytes) {
     List<NodeId> backups = layout.part(part).inSync();
+    Predicate<ClusterNode> fitsWhole =
+        node ->
+            heldBytes == 0
+                ? node.freeBytes() > neededBytes
+                : node.hasRoomFor(heldBytes + neededBytes);
     return hosts.stream()
         .filter(
             node ->
                 backups.contains(node.id())
                     ? node.hasRoomFor(neededBytes)
-                    : layout.partOf(node.id()) < 0 && node.hasRoomFor(heldBytes + neededBytes))
+                    : layout.partOf(node.id()) < 0 && fitsWhole.test(node))
         .findFirst()
         .map(ClusterNode::id);
   }

@@ -22,7 +22,7 @@ class DeadFilesTest extends WorstMoments {
   private NodeHost remover;
   private InodeId top;
 
-  /** Only the home lends memory. */
+  /** The remover lends no memory. */
   private void start(String... optionsOfRemover) {
     home = cluster.add(HOST_KIB * KIB, "dirsync");
     remover = cluster.add(0, optionsOfRemover);
@@ -79,21 +79,39 @@ class DeadFilesTest extends WorstMoments {
     removeAll(1100);
 
     assertThat(cluster.consensus.holderOf(top).equals(remover.id())).isEqualTo(delegated);
-    write(InodeId.ROOT, NAME, HOST_KIB);
+    write(home, InodeId.ROOT, NAME, HOST_KIB);
     assertThat(home.lent().regionCount()).isOne();
+  }
+
+  /** The home gets less than a sixteenth of its memory back. */
+  @Test
+  void anEmptyFileOnAFullHostMovesToTheFreedMemory() {
+    start("dirsync");
+    NodeHost writer = cluster.add(HOST_KIB * KIB, "dirsync");
+    InodeId file = makeFile(writer.node(), InodeId.ROOT);
+    writeAll(2, 128);
+    write(home, top, Name.of("filler"), HOST_KIB - 256);
+    write(writer, InodeId.ROOT, Name.of("filler"), HOST_KIB);
+
+    removeAll(2);
+    try (OpenFile open = open(writer.node(), file)) {
+      new Program(writer.node()).write(open, 0, 128 * KIB, 1, false);
+    }
+
+    assertThat(cluster.consensus.layoutOf(file).hosts()).containsExactly(home.id());
   }
 
   private void writeAll(int files, int kibibytes) {
     for (int i = 0; i < files; i++) {
-      write(top, Name.of("old" + i), kibibytes);
+      write(home, top, Name.of("old" + i), kibibytes);
     }
   }
 
-  private void write(InodeId directory, Name name, int kibibytes) {
-    Program writer = new Program(home.node());
+  private static void write(NodeHost host, InodeId directory, Name name, int kibibytes) {
+    Program writer = new Program(host.node());
     int block = Math.min(kibibytes, 64) * KIB;
     try (OpenFile file =
-        home.files().create(directory, name, 0666, Program.O_RDWR, Program.CALLER).file()) {
+        host.files().create(directory, name, 0666, Program.O_RDWR, Program.CALLER).file()) {
       for (int at = 0; at < kibibytes * KIB; at += block) {
         writer.write(file, at, block, 1, false);
       }
