@@ -55,8 +55,8 @@ class PublishTest {
         .contains("| 1 of 2 | 0.25×: append 20,000 lines")
         .contains("## What limits the speed");
     assertThat(read(README))
-        .contains("| Programs on one host | 1.0× | 0.5× | 0.25×: append 20,000 lines")
-        .contains("| The same without root, imitating Linux 6.8 | 0.5× | – | 0.25×: append")
+        .contains("| Programs on one host | 1.0× | – | 0.5× | 0.25×: append 20,000 lines")
+        .contains("| The same without root, imitating Linux 6.8 | 0.5× | – | – | 0.25×: append")
         .doesNotContain("imitating Linux 5.15")
         .contains("| Two hosts at once | 0.5× | – |");
     var chart =
@@ -74,6 +74,7 @@ class PublishTest {
                          "glusterfs": null, "moosefs": 2, "moosefs_uncached": 3},
         "jobs_eight_log": {"ratio": null, "regionfs": 1, "new": 2,
                            "moosefs": null, "moosefs_uncached": 4},
+        "jobs_two_c2_log": {"ratio": 5, "regionfs": 0.4, "new": 8, "moosefs": 2},
         "jobs_two_mean": {"ratio": 2}
         """;
     assertThat(publish(figures("abc1234", jobs)).exit()).isZero();
@@ -83,6 +84,7 @@ class PublishTest {
             "| Jobs on 2 hosts | 2.0× | 0.5× | 3.0× | 0 of 1 |",
             "| Jobs on 8 hosts | 4.0× | 2.0× | 4.0× |");
     assertThat(read(PAGE)).contains("| appends to one log | 1 (10%) |");
+    assertThat(read(README)).contains("| Jobs on 2 hosts | 2.0× | 5.0× | 0.5× |");
   }
 
   @Test
