@@ -8,7 +8,8 @@ import java.time.Instant;
  * one-sided. It consists of little-endian words, aligned to 8 bytes.
  *
  * <pre>
- *   0  inode     the region this slot belongs to; 0: free. A reader that finds another inode attaches again
+ *   0  inode     the region this slot belongs to; 0: free; negated while the region is dropped.
+ *               A reader that finds another inode attaches again
  *   8  size      epoch in bits 63..48, direct in bit 47, bytes in bits 46..0; changed only by
  *               compare-and-swap; when a host attaches, the home says who may do that one-sided
  *  16  mtime     nanoseconds since 1970, signed

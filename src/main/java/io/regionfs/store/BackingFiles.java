@@ -146,13 +146,15 @@ public final class BackingFiles {
   /**
    * Writes the first bytes of a file that has no memory yet, and sets its length.
    *
+   * @param whenMade runs when the file exists, and is still without memory
    * @throws FsException ENOSPC when tmpfs is full; the file may have some memory then
    */
-  void create(InodeId inode, long address, int bytes, long length) {
+  void create(InodeId inode, Runnable whenMade, long address, int bytes, long length) {
     use(
         inode,
         LibC.O_CREAT,
         fd -> {
+          whenMade.run();
           try {
             for (long done = 0; done < bytes; ) {
               done += check("pwrite", inode, C.pwrite(fd, address + done, bytes - done, done));

@@ -213,6 +213,13 @@ public final class LentMemory implements Regions {
   private void recover(Path files) throws IOException {
     Set<InodeId> withFile = filesFound(files);
     for (RegionSlot slot : slots.occupiedSlots()) {
+      InodeId retired = slot.retired();
+      if (retired != null) {
+        withFile.remove(retired);
+        host.files().delete(retired);
+        slots.vacate(slot);
+        continue;
+      }
       InodeId inode = slot.inode();
       boolean hasFile = withFile.contains(inode);
       boolean isKnown = regions.containsKey(inode) || held.has(inode);
@@ -415,10 +422,10 @@ public final class LentMemory implements Regions {
     return new LentRegion(inode, slots.occupy(inode, environment.timeOfDay()), host);
   }
 
-  /** 0 marks a free slot. */
+  /** Other numbers mark a free or a retired slot. */
   private static void checkInode(InodeId inode) {
-    if (inode.value() == 0) {
-      throw new FsException(Errno.EINVAL, "0 is no inode");
+    if (inode.value() <= 0) {
+      throw new FsException(Errno.EINVAL, inode + " is no inode");
     }
   }
 

@@ -586,6 +586,7 @@ public final class LentRegion {
       if (lived) {
         memory.closeExposures(0, Long.MAX_VALUE);
         kernelUse.drop();
+        slot.retire();
         memory.drop(open);
         slots.vacate(slot);
       }

@@ -298,7 +298,7 @@ final class RegionMemory {
         gapsIn(0, length),
         gaps -> {
           long end = MappedChunk.endAround(length - 1);
-          host.files().create(inode, address, length, end);
+          host.files().create(inode, () -> countAhead(gaps), address, length, end);
           fileBytes = end;
         });
   }
@@ -316,9 +316,6 @@ final class RegionMemory {
     }
     boolean done = false;
     try {
-      // Counted before it is allocated: after a crash, the slot never says less than the file
-      // holds.
-      slot.setAllocatedBytes(extents.bytes() + gaps.bytes());
       giveMemory.accept(gaps);
       gaps.forEach(0, Long.MAX_VALUE, extents::add);
       countedBytes = extents.bytes();
@@ -332,8 +329,17 @@ final class RegionMemory {
     }
   }
 
+  /**
+   * To be called when the file exists, and before it gets the memory. After a crash, the slot then
+   * never says less than the file holds, and a slot with memory but no file means a loss.
+   */
+  private void countAhead(ExtentSet gaps) {
+    slot.setAllocatedBytes(extents.bytes() + gaps.bytes());
+  }
+
   private void reserve(ExtentSet gaps) {
     extendFile(gaps.end());
+    countAhead(gaps);
     try {
       host.files().reserve(inode, gaps);
       gaps.forEach(0, Long.MAX_VALUE, (from, to) -> forParts(from, to, RegionMemory::populate));

@@ -8,6 +8,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The home's own access to a region's slot. Other hosts read, write and swap its words at any time.
@@ -75,6 +76,20 @@ public final class RegionSlot {
     Memory.putLongVolatile(address + Slot.MTIME, nanos);
     Memory.putLongVolatile(address + Slot.CTIME, nanos);
     Memory.putLongVolatile(address + Slot.INODE, inode.value());
+  }
+
+  /**
+   * Ends the region before its file is deleted. If the process dies before {@link #vacate}, the
+   * next one finishes that, and takes neither a missing nor a remaining file for a loss of memory.
+   */
+  void retire() {
+    Memory.putLongVolatile(address + Slot.INODE, -inode().value());
+  }
+
+  /** The region that was {@linkplain #retire retired} here, or null. */
+  @Nullable InodeId retired() {
+    long word = inode().value();
+    return word < 0 ? new InodeId(-word) : null;
   }
 
   /**

@@ -9,14 +9,21 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.testing.Seeds;
 import io.regionfs.verbs.Access;
+import java.nio.file.Files;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Many threads at one region: memory is never touched, exposed or counted once it is freed. */
 @SuppressWarnings("MustBeClosedChecker") // local regions hold nothing
@@ -92,6 +99,39 @@ class LentMemoryRaceTest {
       assertThat(host.memory.status().allocatedBytes()).isZero();
       assertThat(host.memory.status().pinnedBytes()).isZero();
       assertThat(host.memory.status().exposures()).isZero();
+    }
+  }
+
+  /** A process may be killed at any of these moments, and the next one must find no loss. */
+  @ParameterizedTest
+  @ValueSource(longs = {0, Pages.BYTES})
+  void aSlotWithMemoryAlwaysHasItsFile(long firstOffset) throws Exception {
+    try (LentMemoryFixture host = new LentMemoryFixture(16 << 20)) {
+      AtomicReference<RegionSlot> latest = new AtomicReference<>();
+      Future<?> writer =
+          CompletableFuture.runAsync(
+              () -> {
+                for (long inode = 1; inode <= 5 * STEPS; inode++) {
+                  Region region = host.open(inode);
+                  latest.set(host.memory.find(new InodeId(inode)).slot());
+                  region.write(firstOffset, host.buffer, 0, 100);
+                  host.memory.drop(new InodeId(inode));
+                }
+              });
+      Set<Long> withoutFile = new HashSet<>();
+      while (!writer.isDone()) {
+        RegionSlot slot = latest.get();
+        long inode = slot == null ? 0 : slot.inode().value();
+        if (slot != null
+            && inode > 0
+            && slot.allocatedBytes() != 0
+            && !Files.exists(host.directory.resolve("%016x".formatted(inode)))
+            && slot.inode().value() == inode) {
+          withoutFile.add(inode);
+        }
+      }
+      writer.get();
+      assertThat(withoutFile.size()).isZero();
     }
   }
 

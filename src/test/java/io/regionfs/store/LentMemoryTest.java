@@ -18,6 +18,8 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @SuppressWarnings("MustBeClosedChecker") // local regions hold nothing
 class LentMemoryTest {
@@ -90,6 +92,27 @@ class LentMemoryTest {
           .hasMessageContaining("EIO: region 1 is lost");
       assertThat(host.read(host.open(2), 0, 1000)).isEqualTo(pattern(100, 2));
       Files.delete(host.directory.resolve("notes")); // no node would
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aDropThatACrashHasInterruptedIsNoLoss(boolean fileIsDeleted) throws IOException {
+    try (LentMemoryFixture host = new LentMemoryFixture(64 * MIB)) {
+      host.memory.directory().coverInodesAfter(0);
+      host.write(host.open(1), 0, pattern(100, 1));
+      Path file = host.directory.resolve("0000000000000001");
+      host.memory.find(new InodeId(1)).slot().retire();
+      if (fileIsDeleted) {
+        Files.delete(file);
+      }
+
+      host.restart();
+
+      assertThat(file).doesNotExist();
+      assertThat(host.memory.status().regions()).isZero();
+      assertThat(host.memory.usedBytes()).isZero();
+      assertThat(host.memory.wasNeverWritten(new InodeId(2))).isTrue();
     }
   }
 
