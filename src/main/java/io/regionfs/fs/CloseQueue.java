@@ -62,8 +62,8 @@ final class CloseQueue implements AutoCloseable {
   }
 
   /**
-   * As {@link #drop(Removal)}, but makes no call for a small file of a host with plenty of room.
-   * That host hears of all its dead files with its next renewal, or {@linkplain
+   * As {@link #drop(Removal)}, but makes no call for a small file whose hosts have plenty of room.
+   * A home hears of all its dead files with its next renewal, or {@linkplain
    * HostSurvey#awaitRemovals when a writer needs their memory}.
    *
    * @param before the file that the name had; null: not known
@@ -81,8 +81,13 @@ final class CloseQueue implements AutoCloseable {
       return false;
     }
     try {
-      ClusterNode home = metadata.node(file.home());
-      return home.hasRoomFor(home.capacityBytes() / 4);
+      for (NodeId id : file.layout().hosts()) {
+        ClusterNode host = metadata.node(id);
+        if (!host.hasRoomFor(host.capacityBytes() / 4)) {
+          return false;
+        }
+      }
+      return true;
     } catch (FsException e) {
       return false; // the call will meet this failure, too
     }

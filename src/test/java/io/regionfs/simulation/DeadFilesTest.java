@@ -56,6 +56,21 @@ class DeadFilesTest extends WorstMoments {
     assertThat(home.lent().usedBytes()).isEqualTo(used - (long) kibibytes * KIB);
   }
 
+  @Test
+  void aFileWithABackupOnAFullHostIsFreedAtOnce() {
+    start("dirsync");
+    NodeHost backup = cluster.add(HOST_KIB * KIB, "dirsync");
+    write(backup, InodeId.ROOT, Name.of("filler"), HOST_KIB * 7 / 8);
+    Programs.setAttribute(home.node(), top, "replicas", "2");
+    writeAll(1, 64);
+    cluster.pass(Duration.ofSeconds(3));
+    assertThat(backup.lent().heldCopies().all()).hasSize(1);
+
+    removeAll(1);
+
+    assertThat(home.lent().usedBytes()).isZero();
+  }
+
   /** More files than one answer of the service lists. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
