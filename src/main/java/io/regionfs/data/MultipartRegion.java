@@ -69,8 +69,8 @@ final class MultipartRegion implements Region {
     return size.isConfirmedBy(parts, pieces) || size.lastedUntil(readSize());
   }
 
-  private void inTurn(long most, Consumer<SizeChange> change) {
-    SizeChange.run(parts, fences, most, change);
+  private void inTurn(Consumer<SizeChange> change) {
+    SizeChange.run(parts, fences, change);
   }
 
   @Override
@@ -262,7 +262,7 @@ final class MultipartRegion implements Region {
     if (withTail.isEmpty() && all.stream().allMatch(part -> part.size() <= all.get(FIRST).size())) {
       return Parts.sum(all);
     }
-    SizeChange.tryTo(() -> inTurn(0, turn -> turn.freeLeftovers(Long.MAX_VALUE)));
+    SizeChange.tryTo(() -> inTurn(turn -> turn.freeLeftovers(Long.MAX_VALUE)));
     SizeChange.tryTo(() -> withTail.forEach(this::freeTail));
     SizeChange.tryTo(() -> setModified(Parts.sum(all).mtime()));
     return stat();
@@ -287,7 +287,7 @@ final class MultipartRegion implements Region {
   @Override
   public void truncate(long size) {
     OffsetChecks.checkSize(size);
-    inTurn(0, turn -> turn.truncate(size));
+    inTurn(turn -> turn.truncate(size));
   }
 
   @Override
@@ -298,12 +298,12 @@ final class MultipartRegion implements Region {
     }
     OffsetChecks.checkAllocation(offset, length);
     long end = offset + length;
-    inTurn(0, turn -> turn.freeLeftovers(end)); // later, the new memory would go with them
+    inTurn(turn -> turn.freeLeftovers(end)); // later, the new memory would go with them
     try {
       allocatePieces(FallocateMode.ALLOCATE_KEEP_SIZE, offset, end);
     } catch (PartFailure | FsException e) {
       boolean interrupted = Thread.interrupted();
-      SizeChange.tryTo(() -> inTurn(0, turn -> turn.free(offset, end)));
+      SizeChange.tryTo(() -> inTurn(turn -> turn.free(offset, end)));
       if (interrupted) {
         Thread.currentThread().interrupt();
       }
@@ -313,7 +313,7 @@ final class MultipartRegion implements Region {
       allocatePieces(FallocateMode.ZERO_RANGE_KEEP_SIZE, offset, Math.min(end, parts.size(FIRST)));
     }
     if (mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE) {
-      inTurn(0, turn -> turn.extendOverMemory(offset, end));
+      inTurn(turn -> turn.extendOverMemory(offset, end));
     }
   }
 

@@ -84,18 +84,18 @@ final class SizeChange {
       one.turn.end(one.settled);
       Consumer<SizeChange> cleanUp = one.cleanUp;
       if (cleanUp != null) {
-        tryTo(() -> run(parts, fences, 0, cleanUp));
+        tryTo(() -> run(parts, fences, cleanUp));
       }
     }
   }
 
-  /** As {@link #call}, without a result. */
-  static void run(Parts parts, TurnFences fences, long most, Consumer<SizeChange> change) {
+  /** As {@link #call}, for a change that is no write and has no result. */
+  static void run(Parts parts, TurnFences fences, Consumer<SizeChange> change) {
     Boolean unused =
         call(
             parts,
             fences,
-            most,
+            0,
             turn -> {
               change.accept(turn);
               return true;

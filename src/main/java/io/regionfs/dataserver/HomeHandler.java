@@ -77,12 +77,6 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
    *
    * @param others the regions of other homes; they fail with ETIMEDOUT if a home is not reached for
    *     a while
-   */
-  public HomeHandler(LentMemory memory, Regions others) {
-    this(memory, others, null, null);
-  }
-
-  /**
    * @param replicator null: regions have no backups, and stay where they are
    * @param leases that other homes have given this host; null: it takes none
    */

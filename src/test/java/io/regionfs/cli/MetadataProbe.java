@@ -8,6 +8,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.darpc.DarpcOptions;
 import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.rpc.darpc.PlainTransports;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricSelection;
@@ -46,7 +47,7 @@ final class MetadataProbe {
         Arrays.stream(arguments).skip(3).map(Addresses::listen).toList();
     FabricSelection.choose(fabric, own.getAddress(), SoftDeviceOptions.defaults());
     AtomicBoolean ended = endWithStandardInput();
-    try (DarpcTransport transport = new DarpcTransport(DarpcOptions.defaults())) {
+    try (DarpcTransport transport = PlainTransports.of(DarpcOptions.defaults())) {
       List<RpcClient> clients = replicas.stream().map(transport::client).toList();
       try (MetadataClient metadata =
           new MetadataClient(SystemEnvironment.ofProcess(), clients, HASTY)) {

@@ -90,7 +90,7 @@ class CutOffProgramTest implements Membership.Listener {
                 bytes -> {
                   throw new UnsupportedOperationException("this host has no programs");
                 }));
-    HomeHandler handler = lifetimes.add("handler", new HomeHandler(memory, memory));
+    HomeHandler handler = lifetimes.add("handler", new HomeHandler(memory, memory, null, null));
     RpcDispatcher dispatcher = new RpcDispatcher(false, false);
     dispatcher.connectHome(handler);
     RpcServer home = lifetimes.add("home", transport.serve(ANY_PORT, dispatcher));

@@ -92,7 +92,7 @@ public final class RemoteHost implements AutoCloseable {
             homeFabric,
             listener.address(),
             bytes -> MappedBuffer.make(homeFabric, bytes));
-    handler = new HomeHandler(memory, others == null ? memory : others);
+    handler = new HomeHandler(memory, others == null ? memory : others, null, null);
     server = transport.serve(new InetSocketAddress(LOOPBACK, 0), handler);
     node =
         new ClusterNode(

@@ -51,7 +51,7 @@ class HomeHandlerTest {
   @BeforeEach
   void start() throws Exception {
     host = new LentMemoryFixture(16 * MIB);
-    handler = new HomeHandler(host.memory, host.memory);
+    handler = new HomeHandler(host.memory, host.memory, null, null);
     client = new HomeCallSender(handler, 1);
   }
 
@@ -143,7 +143,7 @@ class HomeHandlerTest {
   private void restart() throws Exception {
     handler.close();
     host.restart();
-    handler = new HomeHandler(host.memory, host.memory);
+    handler = new HomeHandler(host.memory, host.memory, null, null);
     client = new HomeCallSender(handler, 1);
   }
 
@@ -255,7 +255,7 @@ class HomeHandlerTest {
             return future.isDone();
           }
         });
-    handler = new HomeHandler(host.memory, host.memory);
+    handler = new HomeHandler(host.memory, host.memory, null, null);
     client = new HomeCallSender(handler, 1);
     client.ask(HomeCallSender.attach(5, true));
     AppendReply lost = client.ask(reserve(1000)).getAppend();

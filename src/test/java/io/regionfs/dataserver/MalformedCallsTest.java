@@ -72,7 +72,7 @@ class MalformedCallsTest {
   @BeforeContainer
   static void start() throws Exception {
     host = new LentMemoryFixture(16 * MIB);
-    handler = new HomeHandler(host.memory, host.memory);
+    handler = new HomeHandler(host.memory, host.memory, null, null);
     client = new HomeCallSender(handler, 1);
   }
 

@@ -55,7 +55,7 @@ class ReadOnlyHostTest {
   @BeforeEach
   void start() throws Exception {
     host = new LentMemoryFixture(64 * MIB);
-    handler = new HomeHandler(host.memory, host.memory);
+    handler = new HomeHandler(host.memory, host.memory, null, null);
     writer = new HomeCallSender(handler, 1);
     reader = new HomeCallSender(handler, 2, true);
     host.write(host.open(1), 0, pattern(MIB, 1));

@@ -79,7 +79,7 @@ class RemoteFileSystemTest {
                 fabric,
                 listener.address(),
                 bytes -> remoteBuffer());
-        handler = new HomeHandler(memory, memory);
+        handler = new HomeHandler(memory, memory, null, null);
         server = transport.serve(TestService.loopback(0), handler);
       }
 

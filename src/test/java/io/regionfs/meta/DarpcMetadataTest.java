@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.darpc.DarpcOptions;
-import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.rpc.darpc.PlainTransports;
 import io.regionfs.verbs.soft.SoftDevice;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
 import org.junit.jupiter.api.AfterEach;
@@ -15,7 +15,7 @@ class DarpcMetadataTest extends MetadataContract {
 
   @Override
   protected RpcTransport newTransport() {
-    return new DarpcTransport(DarpcOptions.defaults());
+    return PlainTransports.of(DarpcOptions.defaults());
   }
 
   @AfterEach

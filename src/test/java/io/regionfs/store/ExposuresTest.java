@@ -46,7 +46,7 @@ class ExposuresTest {
   private void start(long budgetBytes, long pinBudgetBytes, int maxExposures) throws Exception {
     stop();
     host = new LentMemoryFixture(budgetBytes, pinBudgetBytes, maxExposures, 100);
-    handler = new HomeHandler(host.memory, host.memory);
+    handler = new HomeHandler(host.memory, host.memory, null, null);
     client = new HomeCallSender(handler, 1);
   }
 

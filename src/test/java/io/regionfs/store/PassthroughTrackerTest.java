@@ -108,7 +108,7 @@ class PassthroughTrackerTest {
   void whatOtherHostsMayTouchIsNoUse() throws Exception {
     home.fabric.mapAgain();
     home.write(region, 0, pattern(PAGE, 1));
-    try (HomeHandler handler = new HomeHandler(home.memory, home.memory)) {
+    try (HomeHandler handler = new HomeHandler(home.memory, home.memory, null, null)) {
       HomeCallSender client = new HomeCallSender(handler, 1);
       client.ask(HomeCallSender.attach(INODE.value(), true));
       int others = home.fabric.registrations();

@@ -140,10 +140,6 @@ public record RaftOptions(
     return with(electionTimeout, snapshotInterval, snapshotEntries, leaseReads, fsync, bytes);
   }
 
-  public RaftOptions withSecret(ClusterSecret known) {
-    return withSecret(known, null);
-  }
-
   /**
    * @param chosen null: the log is not encrypted on its way
    */

@@ -53,22 +53,11 @@ public final class DarpcTransport implements RpcTransport {
   @GuardedBy("lock")
   private boolean closed;
 
-  /** Clients connect from the address that the route to their peer gives. There is no secret. */
-  public DarpcTransport(DarpcOptions options) {
-    this(options, null, ClusterSecret.none());
-  }
-
   /**
    * @param source the local address that clients connect from. It determines the device. Without
    *     it, the kernel chooses by the route, which may lead through another device. Null: any
    *     address.
    * @param secret what clients and servers must know to connect
-   */
-  public DarpcTransport(DarpcOptions options, @Nullable InetAddress source, ClusterSecret secret) {
-    this(options, source, secret, false);
-  }
-
-  /**
    * @param readOnly whether this host may not change anything; its clients say so in every request
    */
   public DarpcTransport(

@@ -45,7 +45,7 @@ class SecretGroupTest {
             3,
             directory,
             "test",
-            options -> options.withSecret(in(options.id() == 3 ? another : common)))) {
+            options -> options.withSecret(in(options.id() == 3 ? another : common), null))) {
       cluster.run(createFile(1));
       assertThat(cluster.leader().id()).isNotEqualTo(3);
       assertThat(has(cluster.member(3).replica(), 1)).isFalse();
@@ -65,7 +65,7 @@ class SecretGroupTest {
             3,
             directory,
             "test",
-            options -> options.id() == 3 ? options : options.withSecret(secret))) {
+            options -> options.id() == 3 ? options : options.withSecret(secret, null))) {
       cluster.run(createFile(1));
       cluster.run(createFile(2));
       assertThat(cluster.leader().id()).isNotEqualTo(3);

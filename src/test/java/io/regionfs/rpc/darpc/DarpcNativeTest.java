@@ -32,7 +32,7 @@ class DarpcNativeTest extends RpcContract {
   @Override
   protected RpcTransport createTransport() throws IOException {
     RdmaUnderTest.seat();
-    return new DarpcTransport(DarpcOptions.defaults());
+    return PlainTransports.of(DarpcOptions.defaults());
   }
 
   @Override
@@ -47,7 +47,7 @@ class DarpcNativeTest extends RpcContract {
   @Test
   void shortMessagesAreWholeWhereverTheirBuffersLie() throws Exception {
     DarpcOptions deep = new DarpcOptions(512, Duration.ofSeconds(60), HOUR, HOUR, 1, 1);
-    try (DarpcTransport wide = new DarpcTransport(deep)) {
+    try (DarpcTransport wide = PlainTransports.of(deep)) {
       RpcServer server = wide.serve(anyPort(), RpcContract::echo);
       RpcClient client = wide.client(server.address());
       await("a connection", () -> isAnswered(client));
@@ -87,12 +87,12 @@ class DarpcNativeTest extends RpcContract {
   void callsLeaveByTheAddressThatWasGiven() throws Exception {
     RpcServer server = transport().serve(anyPort(), RpcContract::echo);
     try (DarpcTransport own =
-        new DarpcTransport(DarpcOptions.defaults(), address(), ClusterSecret.none())) {
+        new DarpcTransport(DarpcOptions.defaults(), address(), ClusterSecret.none(), false)) {
       assertThat(own.client(server.address()).call(request(5), LONG).getDetail()).isEqualTo("5");
     }
     InetAddress nobodys = InetAddress.getByName("192.0.2.1");
     try (DarpcTransport foreign =
-        new DarpcTransport(DarpcOptions.defaults(), nobodys, ClusterSecret.none())) {
+        new DarpcTransport(DarpcOptions.defaults(), nobodys, ClusterSecret.none(), false)) {
       RpcException failure = failureOf(foreign.client(server.address()), request(5), LONG);
       assertThat(failure.outcome()).isEqualTo(RpcException.Outcome.NOT_SENT);
       assertThat(failure).hasMessageContaining("cannot connect");
@@ -103,7 +103,7 @@ class DarpcNativeTest extends RpcContract {
   void aServerDropsAClientThatFallsSilent() throws Exception {
     DarpcOptions impatient =
         new DarpcOptions(4, Duration.ofSeconds(20), Duration.ofMillis(300), HOUR, 10);
-    try (DarpcTransport other = new DarpcTransport(impatient)) {
+    try (DarpcTransport other = PlainTransports.of(impatient)) {
       RpcServer server = other.serve(anyPort(), RpcContract::echo);
       ClientConnection mute = ((DarpcTransport) transport()).newConnection();
       mute.connect(null, server.address(), false);
@@ -122,7 +122,7 @@ class DarpcNativeTest extends RpcContract {
 
   private static void serveMoreThanOneLane() throws Exception {
     DarpcOptions wide = new DarpcOptions(4, Duration.ofSeconds(20), HOUR, HOUR, 100);
-    try (DarpcTransport many = new DarpcTransport(wide)) {
+    try (DarpcTransport many = PlainTransports.of(wide)) {
       RpcServer server =
           many.serve(new InetSocketAddress(RdmaUnderTest.address(), 0), RpcContract::echo);
       for (int i = 0; i < 70; i++) {

@@ -40,7 +40,7 @@ class DarpcSecretTest extends RpcContract {
   }
 
   private static DarpcTransport with(ClusterSecret known) {
-    return new DarpcTransport(DarpcOptions.defaults(), null, known);
+    return new DarpcTransport(DarpcOptions.defaults(), null, known, false);
   }
 
   @AfterEach

@@ -53,7 +53,7 @@ class DarpcTransportTest extends RpcContract {
 
   @Override
   protected RpcTransport createTransport() {
-    return new DarpcTransport(DarpcOptions.defaults());
+    return PlainTransports.of(DarpcOptions.defaults());
   }
 
   @AfterEach
@@ -177,7 +177,7 @@ class DarpcTransportTest extends RpcContract {
             Thread.currentThread().interrupt();
           }
         };
-    try (RpcTransport impatient = new DarpcTransport(impatient(Duration.ofMillis(300), HOUR, 10))) {
+    try (RpcTransport impatient = PlainTransports.of(impatient(Duration.ofMillis(300), HOUR, 10))) {
       RpcServer server = transport().serve(anyPort(), stuck);
       RpcClient client = impatient.client(server.address());
       List<Future<RpcException>> calls = new ArrayList<>();
@@ -193,7 +193,7 @@ class DarpcTransportTest extends RpcContract {
 
   @Test
   void aNetworkThatSwallowsEverythingFailsTheCallsInFlight() throws Exception {
-    try (RpcTransport impatient = new DarpcTransport(impatient(Duration.ofMillis(600), HOUR, 10));
+    try (RpcTransport impatient = PlainTransports.of(impatient(Duration.ofMillis(600), HOUR, 10));
         RpcServer server = transport().serve(anyPort(), RpcContract::echo);
         Relay network = new Relay(server.address())) {
       RpcClient client = impatient.client(network.address());
@@ -270,7 +270,7 @@ class DarpcTransportTest extends RpcContract {
           }
         };
     DarpcOptions narrow = new DarpcOptions(2, Duration.ofSeconds(20), HOUR, HOUR, 4);
-    try (RpcTransport transport = new DarpcTransport(narrow);
+    try (RpcTransport transport = PlainTransports.of(narrow);
         RpcServer server = transport.serve(anyPort(), handler);
         RpcClient client = transport.client(server.address())) {
       Duration moment = Duration.ofMillis(2);
@@ -334,7 +334,7 @@ class DarpcTransportTest extends RpcContract {
                   });
         };
     try (DarpcTransport impatient =
-        new DarpcTransport(impatient(Duration.ofSeconds(1), Duration.ofMillis(1), 10))) {
+        PlainTransports.of(impatient(Duration.ofSeconds(1), Duration.ofMillis(1), 10))) {
       RpcServer server = impatient.serve(anyPort(), slow);
       RpcClient client = impatient.client(server.address());
       Future<Reply> call = start(() -> client.call(request(5), LONG));
@@ -350,7 +350,7 @@ class DarpcTransportTest extends RpcContract {
   @Test
   void anIdleConnectionIsLetGoAndMadeAgain() throws Exception {
     try (DarpcTransport impatient =
-        new DarpcTransport(impatient(Duration.ofMillis(600), Duration.ofMillis(1), 10))) {
+        PlainTransports.of(impatient(Duration.ofMillis(600), Duration.ofMillis(1), 10))) {
       RpcServer server = impatient.serve(anyPort(), RpcContract::echo);
       RpcClient client = impatient.client(server.address());
       for (int round = 0; round < 3; round++) {
@@ -364,7 +364,7 @@ class DarpcTransportTest extends RpcContract {
   void connectionsComeFromTheAddressThatWasGiven() throws Exception {
     InetAddress given = InetAddress.getByName("127.0.0.3");
     try (DarpcTransport own =
-        new DarpcTransport(DarpcOptions.defaults(), given, ClusterSecret.none())) {
+        new DarpcTransport(DarpcOptions.defaults(), given, ClusterSecret.none(), false)) {
       RpcServer server = transport().serve(anyPort(), RpcContract::echo);
       assertAnswers(own.client(server.address()));
       ClientConnection connection = own.newConnection();
@@ -377,7 +377,7 @@ class DarpcTransportTest extends RpcContract {
   @Test
   void aServerDropsAClientThatFallsSilent() throws Exception {
     try (DarpcTransport impatient =
-        new DarpcTransport(impatient(Duration.ofMillis(300), HOUR, 10))) {
+        PlainTransports.of(impatient(Duration.ofMillis(300), HOUR, 10))) {
       RpcServer server = impatient.serve(anyPort(), RpcContract::echo);
       ClientConnection mute = ((DarpcTransport) transport()).newConnection();
       mute.connect(null, server.address(), false);
@@ -388,7 +388,7 @@ class DarpcTransportTest extends RpcContract {
 
   @Test
   void moreClientsThanAllowedAreRefusedUntilOneLeaves() throws Exception {
-    try (DarpcTransport small = new DarpcTransport(impatient(Duration.ofSeconds(20), HOUR, 2))) {
+    try (DarpcTransport small = PlainTransports.of(impatient(Duration.ofSeconds(20), HOUR, 2))) {
       RpcServer server = small.serve(anyPort(), RpcContract::echo);
       RpcClient first = transport().client(server.address());
       RpcClient second = transport().client(server.address());
@@ -405,7 +405,7 @@ class DarpcTransportTest extends RpcContract {
 
   @Test
   void moreClientsThanOneLaneHoldsAreServed() throws Exception {
-    try (DarpcTransport many = new DarpcTransport(impatient(Duration.ofSeconds(20), HOUR, 100))) {
+    try (DarpcTransport many = PlainTransports.of(impatient(Duration.ofSeconds(20), HOUR, 100))) {
       RpcServer server = many.serve(anyPort(), RpcContract::echo);
       List<RpcClient> clients = new ArrayList<>();
       for (int i = 0; i < DarpcOptions.defaults().sharing() + 6; i++) {

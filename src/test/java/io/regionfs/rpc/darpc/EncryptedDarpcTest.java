@@ -19,7 +19,7 @@ class EncryptedDarpcTest extends RpcContract {
 
   @Override
   protected RpcTransport createTransport() {
-    return new DarpcTransport(DarpcOptions.defaults(), null, CommonEncryption.SECRET);
+    return new DarpcTransport(DarpcOptions.defaults(), null, CommonEncryption.SECRET, false);
   }
 
   @AfterEach

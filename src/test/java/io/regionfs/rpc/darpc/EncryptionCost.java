@@ -70,7 +70,8 @@ public final class EncryptionCost {
     InetSocketAddress any = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     try (SeatedDevice device =
         new SeatedDevice(SoftDeviceOptions.defaults().withEncryption(encryption))) {
-      try (DarpcTransport transport = new DarpcTransport(DarpcOptions.defaults(), null, secret);
+      try (DarpcTransport transport =
+              new DarpcTransport(DarpcOptions.defaults(), null, secret, false);
           RpcServer server =
               transport.serve(
                   any, (request, responder) -> responder.reply(Reply.getDefaultInstance()));

@@ -10,7 +10,7 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.darpc.DarpcOptions;
-import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.rpc.darpc.PlainTransports;
 import io.regionfs.testing.Polling;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Batch;
@@ -116,7 +116,7 @@ class DeviceLeakTest {
 
   @Test
   void calls() throws Exception {
-    try (RpcTransport transport = new DarpcTransport(DarpcOptions.defaults());
+    try (RpcTransport transport = PlainTransports.of(DarpcOptions.defaults());
         RpcServer server =
             transport.serve(
                 new InetSocketAddress(RdmaUnderTest.address(), 0), (request, responder) -> {})) {

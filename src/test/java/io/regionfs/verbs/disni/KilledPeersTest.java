@@ -6,7 +6,7 @@ import io.regionfs.posix.Memory;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.darpc.DarpcOptions;
-import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.rpc.darpc.PlainTransports;
 import io.regionfs.testing.Polling;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
@@ -46,7 +46,7 @@ class KilledPeersTest {
     try (Fabric home = RdmaUnderTest.open();
         FabricListener data = home.listen(anywhere);
         RegisteredMemory lent = home.register(memory, PeerProcess.BYTES, Access.REMOTE_WRITE);
-        RpcTransport transport = new DarpcTransport(DarpcOptions.defaults());
+        RpcTransport transport = PlainTransports.of(DarpcOptions.defaults());
         RpcServer calls = transport.serve(anywhere, (request, responder) -> {})) {
       killSome(1, data, calls, lent); // makes what stays, such as a lane for calls
       Resources before = settled(data);

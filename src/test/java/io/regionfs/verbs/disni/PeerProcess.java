@@ -8,7 +8,7 @@ import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.rpc.darpc.DarpcOptions;
-import io.regionfs.rpc.darpc.DarpcTransport;
+import io.regionfs.rpc.darpc.PlainTransports;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Connection;
@@ -82,7 +82,7 @@ final class PeerProcess {
             DisniFabric.open(
                 own, "peer", Pinning.ALWAYS, HeartbeatTimes.DEFAULT, ClusterSecret.none());
         RegisteredMemory local = fabric.register(memory, BYTES, Access.LOCAL);
-        RpcTransport transport = new DarpcTransport(DarpcOptions.defaults());
+        RpcTransport transport = PlainTransports.of(DarpcOptions.defaults());
         RpcClient client =
             transport.client(new InetSocketAddress(home, Integer.parseInt(args[3])))) {
       boolean said = false;

@@ -58,7 +58,7 @@ class SecretOnDeviceTest {
 
   @MustBeClosed
   private static DarpcTransport transport(ClusterSecret known) {
-    return new DarpcTransport(DarpcOptions.defaults(), RdmaUnderTest.address(), known);
+    return new DarpcTransport(DarpcOptions.defaults(), RdmaUnderTest.address(), known, false);
   }
 
   @Test
