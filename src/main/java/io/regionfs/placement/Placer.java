@@ -90,7 +90,7 @@ public final class Placer {
     Predicate<ClusterNode> fitsWhole =
         node ->
             heldBytes == 0
-                ? node.freeBytes() > neededBytes
+                ? node.freeBytes() >= neededBytes
                 : node.hasRoomFor(heldBytes + neededBytes);
     return hosts.stream()
         .filter(

@@ -387,7 +387,7 @@ public final class PrimaryReplica implements ChangeOrder {
     boolean failed = false;
     for (Backup backup : some) {
       try {
-        Uninterrupted.run(() -> action.accept(backup));
+        withRoom(backup, () -> action.accept(backup));
       } catch (FsException e) {
         giveUp(backup, e);
         failed = true;
@@ -395,6 +395,19 @@ public final class PrimaryReplica implements ChangeOrder {
     }
     if (failed) {
       reportBackups();
+    }
+  }
+
+  /** The host of a backup may only be full of backups of removed files, which are freed later. */
+  private void withRoom(Backup backup, Runnable change) {
+    try {
+      Uninterrupted.run(change);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOSPC || !backup.isInSync()) {
+        throw e;
+      }
+      Uninterrupted.run(hosts.survey()::awaitRemovals);
+      Uninterrupted.run(change);
     }
   }
 
@@ -516,7 +529,7 @@ public final class PrimaryReplica implements ChangeOrder {
     for (Backup backup : backups) {
       try {
         if (backup.isInSync()) {
-          Uninterrupted.run(() -> atBackup.accept(backup.region()));
+          withRoom(backup, () -> atBackup.accept(backup.region()));
           reserved.add(backup);
         }
       } catch (FsException e) {

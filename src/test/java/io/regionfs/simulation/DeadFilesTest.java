@@ -71,6 +71,25 @@ class DeadFilesTest extends WorstMoments {
     assertThat(home.lent().usedBytes()).isZero();
   }
 
+  /** Beyond the first mebibyte, backups reserve their memory before the write. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 2048 * KIB})
+  void aBackupGetsTheMemoryOfARemovedOne(int offset) {
+    start("dirsync");
+    NodeHost backup = cluster.add(HOST_KIB * KIB, "dirsync");
+    Programs.setAttribute(home.node(), top, "replicas", "2");
+    writeAll(1, 1024);
+    InodeId file = makeFile(home.node(), top);
+    write(backup, InodeId.ROOT, Name.of("filler"), HOST_KIB - 1024);
+    Runnable free = cluster.network.hold(call -> call.request().getHome().hasDropCopy());
+    removeAll(1);
+    cluster.scheduler.after(Duration.ofMillis(300).toNanos(), free);
+    try (OpenFile open = open(home.node(), file)) {
+      new Program(home.node()).write(open, offset, 64 * KIB, 1, false);
+      assertThat(cluster.consensus.layoutOf(file).part(0).inSync()).containsExactly(backup.id());
+    }
+  }
+
   /** More files than one answer of the service lists. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
@@ -98,7 +117,7 @@ class DeadFilesTest extends WorstMoments {
     assertThat(home.lent().regionCount()).isOne();
   }
 
-  /** The home gets less than a sixteenth of its memory back. */
+  /** The home gets less than a sixteenth of its memory back, and just enough. */
   @Test
   void anEmptyFileOnAFullHostMovesToTheFreedMemory() {
     start("dirsync");
@@ -110,7 +129,7 @@ class DeadFilesTest extends WorstMoments {
 
     removeAll(2);
     try (OpenFile open = open(writer.node(), file)) {
-      new Program(writer.node()).write(open, 0, 128 * KIB, 1, false);
+      new Program(writer.node()).write(open, 0, 256 * KIB, 1, false);
     }
 
     assertThat(cluster.consensus.layoutOf(file).hosts()).containsExactly(home.id());
