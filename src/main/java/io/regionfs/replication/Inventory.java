@@ -94,7 +94,7 @@ public final class Inventory implements AutoCloseable {
     long start = memory.environment().nanos();
     boolean changed = false;
     try {
-      Map<InodeId, FileLayout> found = compare();
+      Map<InodeId, FileLayout> found = findLost();
       changed = !found.equals(lost);
       lost = found;
       memory.lostUnreported().retainAll(found.keySet());
@@ -111,6 +111,17 @@ public final class Inventory implements AutoCloseable {
     pause = Math.max(Math.max(FIRST_PAUSE_MILLIS, pause), IDLE_FACTOR * took);
     pauseMillis = pause;
     next.runWithin(Duration.ofMillis(pause));
+  }
+
+  /** A file may have left this host after it was listed, so a new loss has to show twice. */
+  private Map<InodeId, FileLayout> findLost() {
+    Map<InodeId, FileLayout> first = compare();
+    if (lost.keySet().containsAll(first.keySet())) {
+      return first;
+    }
+    Map<InodeId, FileLayout> second = compare();
+    second.keySet().retainAll(first.keySet());
+    return second;
   }
 
   private Map<InodeId, FileLayout> compare() {

@@ -15,7 +15,9 @@ import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Ping;
 import io.regionfs.store.RegionSlot;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -65,6 +67,30 @@ class LostCopiesTest {
     for (InodeId file : files) {
       homes.assertCopiesAreEqual(file);
     }
+    assertThat(lostAt(TWO)).isZero();
+  }
+
+  @Test
+  void aCopyThatIsDroppedDuringTheInventoryIsNotLost() {
+    InodeId inode = homes.make(2);
+    CompletableFuture<Runnable> answer = new CompletableFuture<>();
+    var unused =
+        homes.network.intercept(
+            (call, responder, next) -> {
+              if (call.request().getQuery().hasFilesAt() && !answer.isDone()) {
+                next.handle(call.request(), reply -> answer.complete(() -> responder.reply(reply)));
+              } else {
+                next.handle(call.request(), responder);
+              }
+            });
+    homes.replicator(TWO).inventory().takeSoon();
+    homes.cluster.eventually(() -> assertThat(answer).isDone());
+    homes.want(inode, 1);
+    homes.regionsAt(ONE).keepCopies(inode, ONE, 1);
+    homes.cluster.eventually(() -> assertThat(homes.replicator(TWO).heldCopyCount()).isZero());
+
+    answer.join().run();
+    homes.cluster.pass(Duration.ofMillis(100));
     assertThat(lostAt(TWO)).isZero();
   }
 
