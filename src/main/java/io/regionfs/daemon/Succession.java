@@ -29,6 +29,7 @@ import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -127,6 +128,7 @@ final class Succession {
     while (!Addresses.pairIsFree(listen.getAddress(), listen.getPort())) {
       helpToEnd(start, "cannot listen at " + Addresses.text(listen) + ", or at the next port");
     }
+    refuseOwnRequests(); // they mean nothing to this process, and would be taken for a program's
     return lock;
   }
 
@@ -135,11 +137,21 @@ final class Succession {
     if (waited > END_NANOS) {
       throw new IOException(obstacle);
     }
-    MountRecords.Writer earlier = waited > STUCK_NANOS ? MountRecords.writerIn(directory) : null;
-    if (earlier != null && (earlier.handedOver() || Processes.startOf(earlier.pid()) == 0)) {
+    boolean stuck = waited > STUCK_NANOS;
+    if (stuck) {
+      refuseOwnRequests();
+    }
+    TimeUnit.MILLISECONDS.sleep(stuck ? 10 * POLL_MILLIS : POLL_MILLIS);
+  }
+
+  /** Refuses the requests that threads of the earlier process still wait for. */
+  private void refuseOwnRequests() throws IOException {
+    MountRecords.Writer earlier = MountRecords.writerIn(directory);
+    if (earlier != null
+        && (earlier.handedOver() || Processes.startOf(earlier.pid()) == 0)
+        && Files.exists(Path.of("/proc/" + earlier.pid()))) {
       UnansweredRequests.refuseThoseOf(earlier.pid(), connection);
     }
-    TimeUnit.MILLISECONDS.sleep(earlier == null ? POLL_MILLIS : 10 * POLL_MILLIS);
   }
 
   /** The caller closes the records. */

@@ -1,6 +1,6 @@
 package io.regionfs.fuse;
 
-import io.regionfs.fuse.cache.KernelInodes;
+import io.regionfs.fuse.cache.OwnDescriptors;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.posix.Inspections;
 import io.regionfs.posix.LibC;
@@ -46,12 +46,14 @@ final class DirectSplices implements AutoCloseable {
   private static final long HIDDEN_NANOS = Duration.ofSeconds(1).toNanos();
   private static final int THREADS = 4;
 
+  private final OwnDescriptors descriptors;
   private final ScheduledThreadPoolExecutor executor;
 
   /** The device number of the mount; 0 if it is not known yet. */
   private volatile long device;
 
-  DirectSplices() {
+  DirectSplices(OwnDescriptors descriptors) {
+    this.descriptors = descriptors;
     executor = new ScheduledThreadPoolExecutor(THREADS, DaemonThreads.named("fuse-splices"));
     executor.setKeepAliveTime(10, TimeUnit.SECONDS);
     executor.allowCoreThreadTimeOut(true);
@@ -108,7 +110,7 @@ final class DirectSplices implements AutoCloseable {
 
   /** Programs can use the mount from now on. */
   void mountedAt(Path mountPoint) {
-    device = KernelInodes.deviceOf(mountPoint);
+    device = descriptors.known(mountPoint.toString()).device();
   }
 
   /**
@@ -156,25 +158,25 @@ final class DirectSplices implements AutoCloseable {
       return;
     }
     // Another thread of the process may have closed the descriptor and opened another file.
-    KernelInodes.Stat known = KernelInodes.known(file);
+    OwnDescriptors.Stat known = descriptors.known(file);
     if (known.device() == device && known.inode() == inode) {
-      int flags = LibC.INSTANCE.fcntl(file, LibC.F_GETFL, 0);
-      LibC.INSTANCE.fcntl(file, LibC.F_SETFL, flags | LibC.O_DIRECT);
+      int flags = descriptors.fcntl(file, LibC.F_GETFL, 0);
+      descriptors.fcntl(file, LibC.F_SETFL, flags | LibC.O_DIRECT);
     }
     closeLater(file);
   }
 
   private void closeLater(int file) {
-    executor.execute(() -> LibC.INSTANCE.close(file)); // close(2) waits for our answer to FLUSH
+    executor.execute(() -> descriptors.close(file)); // close(2) waits for our answer to FLUSH
   }
 
-  private static int borrow(int thread, int descriptor) {
-    int process = (int) LibC.INSTANCE.syscall(PIDFD_OPEN, processOf(thread), 0, 0, 0, 0, 0);
+  private int borrow(int thread, int descriptor) {
+    int process = (int) descriptors.call(PIDFD_OPEN, processOf(thread), 0, 0, 0);
     if (process < 0) {
       return process;
     }
-    int file = (int) LibC.INSTANCE.syscall(PIDFD_GETFD, process, descriptor, 0, 0, 0, 0);
-    LibC.INSTANCE.close(process);
+    int file = (int) descriptors.call(PIDFD_GETFD, process, descriptor, 0, 0);
+    descriptors.close(process);
     return file;
   }
 

@@ -66,7 +66,7 @@ final class FileHandlers implements AutoCloseable {
   private final PassThrough passThrough;
   private final FailedWrites failedWrites;
   private final MountRecords records;
-  private final DirectSplices splices = new DirectSplices();
+  private final DirectSplices splices;
   private final HandleTable<Opened> files = new HandleTable<>();
 
   /**
@@ -119,6 +119,7 @@ final class FileHandlers implements AutoCloseable {
     this.records = records;
     this.fileSystem = fileSystem;
     this.caches = caches;
+    this.splices = new DirectSplices(caches.descriptors());
     this.entries = entries;
     this.passThrough = passThrough;
     this.failedWrites = failedWrites;

@@ -70,6 +70,7 @@ public final class MountHandover {
     long unused = service.caches().limitTo(CACHE_TIME);
     records.cacheTime(CACHE_TIME.plus(TWO_TICKS));
     service.notices().isolate(fd);
+    service.caches().descriptors().isolate();
   }
 
   /**
@@ -116,6 +117,7 @@ public final class MountHandover {
    * @throws IOException if some do not end
    */
   public void pause() throws IOException {
+    service.caches().writeBacks().keepOpen(false);
     if (!service.gate().shut(DRAIN)) {
       throw new IOException(
           "requests of programs have not ended within "
@@ -129,6 +131,7 @@ public final class MountHandover {
   public void goOn() {
     records.cacheTime(CACHE_TIME.plus(TWO_TICKS));
     long unused = service.caches().limitTo(cacheTime);
+    service.caches().writeBacks().keepOpen(true);
     service.gate().open();
   }
 

@@ -3,38 +3,28 @@ package io.regionfs.fuse;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
+import io.regionfs.fuse.transport.RequestGate;
+import io.regionfs.posix.Architecture;
 import io.regionfs.posix.Descriptors;
-import io.regionfs.posix.LibC;
+import io.regionfs.posix.IsolatedCalls;
 import io.regionfs.posix.Memory;
-import io.regionfs.threads.DaemonThreads;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the notices that wait for other requests, such as those that drop pages or names.
  *
- * <p>No signal ends this wait. So if the process is killed, the sending thread lives on until the
- * next process has answered these requests. It must not keep that process from getting the ports
- * and file locks. After {@link #isolate}, notices are therefore sent by threads that share no
- * descriptors with the rest of the process. Thread-safe.
+ * <p>No signal ends this wait. So a planned restart waits for them, and if crashes are expected
+ * they are {@link IsolatedCalls}. Thread-safe.
  */
 final class NoticeChannel implements FuseChannel {
   private static final int INVAL_INODE = 2;
-  private static final long IDLE_SECONDS = 10;
+  private static final long SYS_WRITE = Architecture.choose(1, 64);
 
   private final FuseChannel channel;
   private final RequestGate gate;
-  private final Map<Integer, Integer> tellers = new ConcurrentHashMap<>();
+  private final IsolatedCalls calls = new IsolatedCalls("fuse-notice");
 
-  /** Null: the caller's thread sends. */
-  private volatile @Nullable ExecutorService senders;
+  /** The channel's descriptor, if notices are isolated. */
+  private volatile int isolated = Descriptors.NONE;
 
   /**
    * @param channel the caller closes it
@@ -48,23 +38,8 @@ final class NoticeChannel implements FuseChannel {
    * @param fd of the channel
    */
   void isolate(int fd) {
-    ThreadFactory threads = DaemonThreads.numbered("fuse-notice");
-    senders =
-        new ThreadPoolExecutor(
-            0,
-            Integer.MAX_VALUE,
-            IDLE_SECONDS,
-            TimeUnit.SECONDS,
-            new SynchronousQueue<>(),
-            work ->
-                threads.newThread(
-                    () -> {
-                      int unused =
-                          channel.tell(
-                              0, 0); // is refused, and loads all classes that a notice needs
-                      Descriptors.isolateThread(fd);
-                      work.run();
-                    }));
+    calls.isolate(fd);
+    isolated = fd;
   }
 
   @Override
@@ -75,31 +50,17 @@ final class NoticeChannel implements FuseChannel {
     }
     gate.enterNotice();
     try {
-      ExecutorService isolated = senders;
-      return isolated == null ? channel.tell(address, bytes) : tellBy(isolated, address, bytes);
+      return isolated == Descriptors.NONE
+          ? channel.tell(address, bytes)
+          : (int) Math.max(0, -calls.call(SYS_WRITE, isolated, address, bytes, 0, 0));
     } finally {
       gate.leave();
     }
   }
 
-  private int tellBy(ExecutorService isolated, long address, int bytes) {
-    int caller = LibC.INSTANCE.gettid();
-    try {
-      return CompletableFuture.supplyAsync(
-              () -> {
-                tellers.put(caller, LibC.INSTANCE.gettid());
-                return channel.tell(address, bytes);
-              },
-              isolated)
-          .join();
-    } finally {
-      tellers.remove(caller);
-    }
-  }
-
   @Override
   public int tellerFor(int thread) {
-    return tellers.getOrDefault(thread, thread);
+    return calls.makerOf(thread);
   }
 
   @Override
@@ -130,10 +91,6 @@ final class NoticeChannel implements FuseChannel {
   /** Ends the threads, which keep the connection open. */
   @Override
   public void close() {
-    ExecutorService isolated = senders;
-    senders = null;
-    if (isolated != null) {
-      isolated.shutdown();
-    }
+    calls.close();
   }
 }

@@ -9,6 +9,7 @@ import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.transport.Interrupts;
+import io.regionfs.fuse.transport.RequestGate;
 import io.regionfs.fuse.transport.RequestHandler;
 import io.regionfs.fuse.transport.SelfRequest;
 import io.regionfs.fuse.transport.WorkerPool;
@@ -48,7 +49,8 @@ public final class RequestService implements RequestHandler {
     this.notices = new NoticeChannel(channel, gate);
     this.interrupts = new Interrupts(clock);
     this.caches =
-        new KernelCaches(fileSystem, notices, System::nanoTime, this::waits, interrupts::received);
+        new KernelCaches(
+            fileSystem, notices, gate, System::nanoTime, this::waits, interrupts::received);
     this.passThrough = new PassThrough(channel, fileSystem, records.handles());
     this.dispatcher =
         new Dispatcher(fileSystem, caches, passThrough, interrupts, squashRoot, records);

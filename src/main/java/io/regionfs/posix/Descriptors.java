@@ -1,6 +1,5 @@
 package io.regionfs.posix;
 
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -27,7 +26,10 @@ public final class Descriptors {
   private static final int STDERR = 2;
 
   /** The first descriptor after stdin, stdout and stderr. */
-  private static final int FIRST_OWN = 3;
+  public static final int FIRST_OWN = 3;
+
+  /** In place of a descriptor. */
+  public static final int NONE = -1;
 
   private Descriptors() {}
 
@@ -163,19 +165,23 @@ public final class Descriptors {
   }
 
   /**
-   * Gives the calling thread a table of descriptors of its own, with only this one, stdin, stdout
-   * and stderr. The thread can neither load a class nor log afterwards. Needs Linux 5.9.
+   * Gives the calling thread a table of descriptors of its own, with only this one, and /dev/null
+   * as stdin, stdout and stderr. The thread can neither load a class nor log afterwards. Before
+   * Linux 5.9 it still shares the table.
    *
-   * @return false if the thread still shares the table
+   * @param kept from {@link #FIRST_OWN} on, or {@link #NONE}
    */
-  @CanIgnoreReturnValue
-  public static boolean isolateThread(int kept) {
+  public static void isolateThread(int kept) {
     LibC c = LibC.INSTANCE;
-    boolean isolated =
-        c.syscall(SYS_CLOSE_RANGE, kept + 1L, LAST, CLOSE_RANGE_UNSHARE, 0, 0, 0) == 0;
-    if (isolated && kept > FIRST_OWN) {
-      c.syscall(SYS_CLOSE_RANGE, FIRST_OWN, kept - 1L, 0, 0, 0, 0);
+    int unused = c.open("", 0, 0); // fails, and loads the classes for the later call
+    if (c.syscall(SYS_CLOSE_RANGE, kept + 1L, LAST, CLOSE_RANGE_UNSHARE, 0, 0, 0) != 0) {
+      return;
     }
-    return isolated;
+    if (kept != NONE) {
+      c.syscall(SYS_CLOSE_RANGE, 0, kept - 1L, 0, 0, 0, 0);
+    }
+    for (int standard = STDIN; standard <= STDERR; standard++) {
+      unused = c.open("/dev/null", LibC.O_RDWR, 0);
+    }
   }
 }

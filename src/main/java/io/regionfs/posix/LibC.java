@@ -125,11 +125,7 @@ public interface LibC {
   int mount(
       String source, String target, @Nullable String type, long flags, @Nullable String options);
 
-  int utimensat(int directory, String path, long times, int flags);
-
   int futimens(int fd, long times);
-
-  int statx(int directory, String path, int flags, int mask, long answer);
 
   int statx(int directory, long path, int flags, int mask, long answer);
 

@@ -11,12 +11,14 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.RestartMessages;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.posix.Architecture;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.MountRecords;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -30,7 +32,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A mount outlives its node. */
 class RestartIT {
+  private static final int SIGKILL = 9;
   private static final int SIGTERM = 15;
+  private static final int SIGCONT = 18;
+  private static final int SIGSTOP = 19;
+  private static final int UTIMENSAT = Architecture.choose(280, 88);
 
   private final ClusterFixture mounts = new ClusterFixture();
   private final Path mnt = mounts.newMountPoint("mnt");
@@ -103,6 +109,56 @@ class RestartIT {
       Files.move(here.resolve("running/job"), here.resolve("done/other/job"), ATOMIC_MOVE);
       assertThat(cluster.mnt(2).resolve("done/other/job")).isDirectory();
     }
+  }
+
+  /** No signal ends that wait, and the program waits for the next process. */
+  @Test
+  void aNodeIsKilledWhileItWaitsForTheLockOfAProgram() throws Exception {
+    assumeThat(HostFeatures.ofThisProcess().has(HostFeature.PASSTHROUGH))
+        .as("passthrough")
+        .isTrue();
+    String service = FabricUnderTest.address() + ":" + ClusterFixture.freePort(18_950);
+    Path other = mounts.newMountPoint("other");
+    mounts.mount(other, "--listen", service).succeeded();
+    mounts.mount(mnt, "-o", "restart", "--meta", service).succeeded();
+    Path file = Files.writeString(mnt.resolve("f"), "x");
+    Path stop = mounts.newMountPoint("flags").resolve("stop");
+    // After each change of the other host, the node sets the file's times in its own mount.
+    String loop =
+        "import os, sys\nf = os.open(sys.argv[1], os.O_RDWR)\nwhile not os.path.exists(sys.argv[2]): os.fchmod(f, 0o644); os.fstat(f)";
+    List<Process> programs =
+        List.of(
+            mounts.shell.start("python3", "-c", loop, file, stop),
+            mounts.shell.start("python3", "-c", loop, other.resolve("f"), stop));
+    long node = mounts.node(mnt).pid();
+    await("the node waits for the file's lock", () -> stopIfItWaitsToSetTimes(node));
+
+    LibC.INSTANCE.kill((int) node, SIGKILL);
+
+    Files.createDirectory(mnt.resolve("served"));
+    Files.createFile(stop);
+    Shell.awaitSuccess(programs);
+    mounts.discard(mnt).succeeded();
+    mounts.discard(other).succeeded();
+  }
+
+  private static boolean stopIfItWaitsToSetTimes(long node) throws Exception {
+    LibC.INSTANCE.kill((int) node, SIGSTOP);
+    Thread.sleep(30);
+    try (DirectoryStream<Path> threads =
+        Files.newDirectoryStream(Path.of("/proc/" + node + "/task"))) {
+      for (Path thread : threads) {
+        if (Files.readString(thread.resolve("stat")).contains(") D ")
+            && Files.readString(thread.resolve("syscall")).startsWith(UTIMENSAT + " ")
+            && !Files.readString(thread.resolve("wchan")).contains("request")) {
+          return true;
+        }
+      }
+    } catch (IOException threadHasEnded) {
+      // the next attempt looks again
+    }
+    LibC.INSTANCE.kill((int) node, SIGCONT);
+    return false;
   }
 
   /** The rename waits for the backup of the journal, which frees the directory without it. */
@@ -222,6 +278,40 @@ class RestartIT {
     await("the command has ended", () -> !command.isAlive());
     assertThat(command.exitValue()).isZero();
     mounts.assertGone(second);
+  }
+
+  /** The node keeps such a file open in its own mount. Its end would wait for the changed page. */
+  @Test
+  void aMountInTheForegroundIsRestartedUnderAChangedMapping() throws Exception {
+    String service = FabricUnderTest.address() + ":" + ClusterFixture.freePort(18_950);
+    Path other = mounts.newMountPoint("other");
+    mounts.mount(other, "--listen", service).succeeded();
+    Process command =
+        mounts.shell.start(
+            Shell.words(mounts.mountCommand(mnt, "-f", "--meta", service), Shell.REGIONFS));
+    await("mounted", () -> mounts.running.at(mnt).isPresent());
+    Files.write(other.resolve("f"), new byte[2]);
+    String program =
+        """
+        import fcntl, mmap, os, subprocess, sys
+        restart = subprocess.Popen(["sh", "-c", 'read go; "$0" restart "$1"', sys.argv[2], sys.argv[1]], stdin=subprocess.PIPE)
+        file = os.open(sys.argv[1] + "/f", os.O_RDWR)
+        memory = mmap.mmap(file, 2)
+        fcntl.flock(file, fcntl.LOCK_EX)
+        memory[0] = 1
+        fcntl.flock(file, fcntl.LOCK_UN)
+        memory[1] = 2
+        restart.communicate()
+        memory.flush()
+        sys.exit(restart.returncode)
+        """;
+
+    mounts.shell.run("python3", "-c", program, mnt, Shell.REGIONFS).succeeded();
+
+    assertThat(other.resolve("f")).hasBinaryContent(new byte[] {1, 2});
+    mounts.discard(mnt).succeeded();
+    await("the command has ended", () -> !command.isAlive());
+    mounts.discard(other).succeeded();
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.regionfs.fuse.cache;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.threads.DaemonThreads;
@@ -33,6 +34,7 @@ import org.slf4j.LoggerFactory;
 public final class AttributeRefresh {
   private static final Logger LOG = LoggerFactory.getLogger(AttributeRefresh.class);
   private static final int TIMES_BYTES = 32;
+  private static final long SYS_UTIMENSAT = Architecture.choose(280, 88);
 
   private final KernelInodes inodes;
 
@@ -97,10 +99,15 @@ public final class AttributeRefresh {
     Memory.putLong(times + 8, LibC.UTIME_NOW);
     Memory.putLong(times + 16, 0);
     Memory.putLong(times + 24, LibC.UTIME_OMIT);
-    if (LibC.INSTANCE.utimensat(file, "", times, LibC.AT_EMPTY_PATH) != 0) {
-      LOG.debug("inode {} has no attributes: errno {}", inode, LibC.errno());
+    long result =
+        OwnDescriptors.withText(
+            new byte[0],
+            empty ->
+                inodes.descriptors.call(SYS_UTIMENSAT, file, empty, times, LibC.AT_EMPTY_PATH));
+    if (result != 0) {
+      LOG.debug("inode {} has no attributes: errno {}", inode, -result);
     }
     Memory.free(times);
-    LibC.INSTANCE.close(file);
+    inodes.descriptors.close(file);
   }
 }

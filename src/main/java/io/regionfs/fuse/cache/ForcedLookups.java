@@ -15,7 +15,6 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Takes a changed name out of the kernel's cache without the lock of its directory.
@@ -35,6 +34,7 @@ final class ForcedLookups {
 
   private final KernelNames names;
   private final OwnCalls calls;
+  private final OwnDescriptors descriptors;
   private final Map<Entry, Walk> byName = new ConcurrentHashMap<>();
 
   /** The walks that are about to get their ESTALE, by thread. */
@@ -43,7 +43,7 @@ final class ForcedLookups {
   private static final class Walk {
     final InodeId directory;
     final Suspect name;
-    volatile @Nullable Path thread;
+    volatile int thread;
     volatile boolean repeated;
 
     Walk(InodeId directory, Suspect name) {
@@ -53,6 +53,7 @@ final class ForcedLookups {
   }
 
   ForcedLookups(KernelNames names, OwnCalls calls) {
+    this.descriptors = calls.descriptors;
     this.names = names;
     this.calls = calls;
   }
@@ -80,7 +81,8 @@ final class ForcedLookups {
   }
 
   /** Called before one of the {@link OwnCalls} gets attributes. */
-  void beforeAttributes(InodeId nodeId, int thread) {
+  void beforeAttributes(InodeId nodeId, int sender) {
+    int thread = descriptors.callerOf(sender);
     Walk walk = beginning.get(thread);
     if (walk != null && walk.directory.equals(nodeId)) {
       beginning.remove(thread);
@@ -93,7 +95,7 @@ final class ForcedLookups {
     int directory = calls.openDirectory(mounted, walk.directory);
     boolean done = directory >= 0 && lookUp(directory, walk);
     if (directory >= 0) {
-      LibC.INSTANCE.close(directory);
+      descriptors.close(directory);
     }
     if (!done) {
       LockSupport.parkNanos(this, RETRY); // no other walk to this name begins meanwhile
@@ -103,15 +105,15 @@ final class ForcedLookups {
 
   private boolean lookUp(int directory, Walk walk) {
     int self = LibC.INSTANCE.gettid();
-    walk.thread = ownThread();
+    walk.thread = self;
     beginning.put(self, walk);
-    int child = OwnCalls.openChild(directory, walk.name.entry().name);
+    int child = calls.openChild(directory, walk.name.entry().name);
     beginning.remove(self);
     boolean done = walk.repeated && (child >= 0 || child == -FilesAt.ENOENT);
     walk.repeated = false; // the thread may soon sleep for another walk
-    boolean isBack = child >= 0 && KernelInodes.known(child).inode() == walk.name.inode();
+    boolean isBack = child >= 0 && descriptors.known(child).inode() == walk.name.inode();
     if (child >= 0) {
-      LibC.INSTANCE.close(child);
+      descriptors.close(child);
     }
     if (done && isBack) {
       names.mark(walk.name.entry(), false); // the dentry has stayed, and may be renewed
@@ -121,27 +123,19 @@ final class ForcedLookups {
     return done;
   }
 
-  private static @Nullable Path ownThread() {
-    try {
-      return Path.of("/proc/thread-self").toRealPath();
-    } catch (IOException e) {
-      return null; // then only the call's return counts
-    }
-  }
-
   /** A thread that waits for the answer to a request is in state S. */
-  private static boolean sleepsOnLock(@Nullable Path thread) {
-    if (thread == null) {
-      return false;
-    }
+  private boolean sleepsOnLock(int caller) {
+    int maker = descriptors.makerOf(caller);
+    Path thread = Path.of("/proc/self/task/" + maker);
     try {
       String sleep = sleepOf(thread);
       Path function = thread.resolve("wchan");
       return !sleep.isEmpty()
           && (!Files.exists(function) || LOCK_WAIT.matcher(Files.readString(function)).find())
-          && sleep.equals(sleepOf(thread));
+          && sleep.equals(sleepOf(thread))
+          && maker == descriptors.makerOf(caller);
     } catch (IOException e) {
-      return false; // the thread has ended
+      return false; // the thread has ended, or only the call's return counts
     }
   }
 

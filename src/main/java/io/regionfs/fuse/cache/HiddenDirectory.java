@@ -29,10 +29,10 @@ public final class HiddenDirectory {
   private static final InodeId NODE = NodeIds.directorySubstitute(new InodeId(0), 0);
   private static final long FOR_EVER_SECONDS = Integer.MAX_VALUE;
   private static final int OWNER_SEARCHES = 0100;
-  private static final int FLAGS = KernelInodes.O_PATH | LibC.O_CLOEXEC;
 
   private final String name = ".regionfs-" + randomName();
   private final KernelNotifier notifier;
+  private final OwnDescriptors descriptors;
   private final Function<InodeId, KernelCacheShard> shards;
 
   /** The names that are being opened. None is used again, also not by the mount's next process. */
@@ -44,8 +44,12 @@ public final class HiddenDirectory {
   /** The threads that are on their way through the root. */
   private final Set<Integer> walkers = ConcurrentHashMap.newKeySet();
 
-  HiddenDirectory(KernelNotifier notifier, Function<InodeId, KernelCacheShard> shards) {
+  HiddenDirectory(
+      KernelNotifier notifier,
+      OwnDescriptors descriptors,
+      Function<InodeId, KernelCacheShard> shards) {
     this.notifier = notifier;
+    this.descriptors = descriptors;
     this.shards = shards;
   }
 
@@ -54,7 +58,7 @@ public final class HiddenDirectory {
     int self = LibC.INSTANCE.gettid();
     walkers.add(self);
     try {
-      return LibC.INSTANCE.open(mountPoint.resolve(name).toString(), FLAGS, 0);
+      return descriptors.open(mountPoint.resolve(name).toString(), KernelInodes.O_PATH);
     } finally {
       walkers.remove(self);
     }
@@ -68,13 +72,13 @@ public final class HiddenDirectory {
     }
     String link = randomName();
     files.put(link, file);
-    String path = "/proc/self/fd/" + directory + "/" + link;
-    int opened = LibC.INSTANCE.open(path, FLAGS, 0);
+    String path = descriptors.pathOf(directory) + "/" + link;
+    int opened = descriptors.open(path, KernelInodes.O_PATH);
     files.remove(link);
     used.add(link);
-    int unused = LibC.INSTANCE.open(path, FLAGS, 0);
+    int unused = descriptors.open(path, KernelInodes.O_PATH);
     used.remove(link);
-    LibC.INSTANCE.close(directory);
+    descriptors.close(directory);
     return opened;
   }
 
@@ -93,7 +97,9 @@ public final class HiddenDirectory {
     boolean onTheWay =
         node.equals(InodeId.ROOT)
             && !walkers.isEmpty()
-            && (lookup ? nameIn(in).equals(name) : walkers.contains(in.thread()));
+            && (lookup
+                ? nameIn(in).equals(name)
+                : walkers.contains(descriptors.callerOf(in.thread())));
     if (!inside && !onTheWay) {
       return false;
     }

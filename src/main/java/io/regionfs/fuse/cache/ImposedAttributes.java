@@ -4,7 +4,6 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.RegionStat;
-import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.LibC;
 import java.time.Duration;
 import java.util.Map;
@@ -46,6 +45,7 @@ final class ImposedAttributes {
   private final PageInvalidator kernel;
   private final SizeGrowth growth;
   private final OwnCalls ownCalls;
+  private final OwnDescriptors descriptors;
   private final Executor threads;
 
   /** The answers for the node's own GETATTR requests, by the thread that causes them. */
@@ -56,6 +56,7 @@ final class ImposedAttributes {
     this.kernel = kernel;
     this.growth = growth;
     this.ownCalls = ownCalls;
+    this.descriptors = ownCalls.descriptors;
     this.threads = threads;
   }
 
@@ -128,16 +129,16 @@ final class ImposedAttributes {
   }
 
   private long observe(CachedFile file, int inode) {
-    return file.size.observe(() -> KernelInodes.known(inode).size(), kernel::waitsForPage);
+    return file.size.observe(() -> descriptors.known(inode).size(), kernel::waitsForPage);
   }
 
   private void askAside(CachedFile file, int inode, Supplier<Attributes> atHome) {
-    int own = Descriptors.tryDuplicate(inode);
+    int own = descriptors.duplicate(inode);
     if (own >= 0) {
       threads.execute(
           () -> {
             ask(file, own, atHome, 1);
-            LibC.INSTANCE.close(own);
+            descriptors.close(own);
           });
     }
   }
@@ -148,13 +149,13 @@ final class ImposedAttributes {
         self,
         () -> {
           Attributes now = atHome.get();
-          long size = Math.min(now.size(), KernelInodes.known(inode).size()); // growth needs a drop
+          long size = Math.min(now.size(), descriptors.known(inode).size()); // growth needs a drop
           return now.with(new RegionStat(size, now.allocatedBytes(), now.mtime(), now.ctime()));
         });
     try {
       file.size.lower(
           () -> {
-            var unused = KernelInodes.refresh(inode, attempts, KernelInodes.Stat::equals);
+            var unused = descriptors.refresh(inode, attempts, OwnDescriptors.Stat::equals);
           });
     } finally {
       answers.remove(self);
@@ -174,14 +175,15 @@ final class ImposedAttributes {
           try {
             return work.test(descriptor) ? Outcome.DONE : Outcome.BLOCKED;
           } finally {
-            LibC.INSTANCE.close(descriptor);
+            descriptors.close(descriptor);
           }
         });
   }
 
   /** The answer to a GETATTR of this thread if the node has caused it; otherwise null. */
   @Nullable Attributes answerFor(int thread) {
-    Supplier<Attributes> answer = answers.isEmpty() ? null : answers.get(thread);
+    Supplier<Attributes> answer =
+        answers.isEmpty() ? null : answers.get(descriptors.callerOf(thread));
     return answer == null ? null : answer.get();
   }
 }

@@ -3,6 +3,7 @@ package io.regionfs.fuse.cache;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.NodeIds;
+import io.regionfs.fuse.transport.RequestGate;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
@@ -84,8 +85,9 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   private final KernelNotifier notifier;
   private final PageInvalidator pages;
   private final KernelNames names = new KernelNames();
-  private final OwnCalls ownCalls = new OwnCalls();
-  private final ForcedLookups forced = new ForcedLookups(names, ownCalls);
+  private final OwnDescriptors descriptors;
+  private final OwnCalls ownCalls;
+  private final ForcedLookups forced;
   private final NameInvalidator nameInvalidator;
   private final PageCache pageCache;
   private final WriteBacks writeBacks;
@@ -111,7 +113,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
    * @param clock as {@link System#nanoTime}
    */
   public KernelCaches(FileSystem fileSystem, FuseChannel channel, LongSupplier clock) {
-    this(fileSystem, channel, clock, () -> {}, () -> () -> true);
+    this(fileSystem, channel, new RequestGate(), clock, () -> {}, () -> () -> true);
   }
 
   /**
@@ -123,17 +125,21 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   public KernelCaches(
       FileSystem fileSystem,
       FuseChannel channel,
+      RequestGate gate,
       LongSupplier clock,
       Runnable waiting,
       Supplier<BooleanSupplier> received) {
     this.fileSystem = fileSystem;
+    this.descriptors = new OwnDescriptors(gate);
+    this.ownCalls = new OwnCalls(descriptors);
+    this.forced = new ForcedLookups(names, ownCalls);
     this.notifier = new KernelNotifier(channel);
     this.pages = new PageInvalidator(channel, waiting, received);
     this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, forced, clock, waiting);
     this.pageCache = new PageCache(fileSystem, pages, ownCalls, this::changed);
-    this.writeBacks = new WriteBacks(notifier, this::openFile, waiting);
+    this.writeBacks = new WriteBacks(notifier, descriptors, this::openFile, waiting);
     this.permissions = new KernelPermissions(this::shard, ownCalls, waiting);
-    this.hidden = new HiddenDirectory(notifier, this::shard);
+    this.hidden = new HiddenDirectory(notifier, descriptors, this::shard);
     this.clock = clock;
     this.cachedUntil = clock.getAsLong();
     for (int i = 0; i < shards.length; i++) {
@@ -251,6 +257,10 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
 
   public HiddenDirectory hidden() {
     return hidden;
+  }
+
+  public OwnDescriptors descriptors() {
+    return descriptors;
   }
 
   public OwnCalls ownCalls() {
@@ -457,12 +467,12 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
    */
   public boolean isRefreshing(int thread) {
     AttributeRefresh known = refresh;
-    return known != null && known.isAsking(thread);
+    return known != null && known.isAsking(descriptors.callerOf(thread));
   }
 
   /** Programs can use the mount from now on. */
   public void mountedAt(Path mountPoint) {
-    KernelInodes inodes = new KernelInodes(mountPoint, hidden);
+    KernelInodes inodes = new KernelInodes(mountPoint, hidden, descriptors);
     if (inherited) {
       DaemonThreads.start(inodes::prepare, "fuse-prepare"); // no request is served yet
     } else {
@@ -541,5 +551,6 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     pages.close();
     nameInvalidator.close();
     notifier.close();
+    descriptors.close();
   }
 }

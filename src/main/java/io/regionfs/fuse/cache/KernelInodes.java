@@ -1,67 +1,44 @@
 package io.regionfs.fuse.cache;
 
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.SharedMappings;
 import java.nio.file.Path;
-import java.util.Optional;
-import java.util.function.BiPredicate;
 
 /**
  * Reaches inodes of this node's own mount from the side of programs, for what no FUSE message can
  * do. Callers hold no lock that the handlers of the resulting requests take. Thread-safe.
  *
- * <p>Source: fuse_encode_fh in fs/fuse/inode.c, open_by_handle_at(2), statx(2).
+ * <p>Source: fuse_encode_fh in fs/fuse/inode.c, open_by_handle_at(2).
  */
-public final class KernelInodes {
+final class KernelInodes {
   static final int O_PATH = 010000000;
   private static final int FILEID_INO64_GEN = 0x81;
   private static final int HANDLE_BYTES = 12;
-  private static final int AT_STATX_FORCE_SYNC = 0x2000;
-  private static final int STATX_BASIC_STATS = 0x7ff;
-
-  /** Offsets in struct statx of linux/stat.h. */
-  private static final int UID = 20;
-
-  private static final int GID = 24;
-  private static final int MODE = 28;
-  private static final int INODE = 32;
-  private static final int SIZE = 40;
-  private static final int DEVICE = 136;
-  private static final int STATX_BYTES = 256;
-  private static final int PERMISSION_BITS = 07777;
-  private static final Stat NOTHING = new Stat(0, 0, 0, 0, 0, 0);
+  private static final long SYS_OPEN_BY_HANDLE_AT = Architecture.choose(304, 265);
 
   final Path mountPoint;
+
+  /** Takes all descriptors that this class returns. */
+  final OwnDescriptors descriptors;
+
   private final long device;
   private final HiddenDirectory hidden;
 
-  /**
-   * @param device the major number in the low half, the minor one in the high half
-   */
-  public record Stat(long device, long inode, long size, int mode, int uid, int gid) {
-    boolean hasRightsOf(Stat other) {
-      return mode == other.mode && uid == other.uid && gid == other.gid;
-    }
-  }
-
-  KernelInodes(Path mountPoint, HiddenDirectory hidden) {
+  KernelInodes(Path mountPoint, HiddenDirectory hidden, OwnDescriptors descriptors) {
     this.hidden = hidden;
     this.mountPoint = mountPoint;
-    this.device = deviceOf(mountPoint);
-  }
-
-  /** The device of a mount as in {@link Stat}, without a request; 0 if this fails. */
-  public static long deviceOf(Path mountPoint) {
-    return stat(0, mountPoint.toString(), LibC.AT_STATX_DONT_SYNC).device;
+    this.descriptors = descriptors;
+    this.device = descriptors.known(mountPoint.toString()).device();
   }
 
   /** Has the kernel learn the way of {@link #openFile}, for which it needs the root's lock once. */
   void prepare() {
     int directory = hidden.open(mountPoint);
     if (directory >= 0) {
-      LibC.INSTANCE.close(directory);
+      descriptors.close(directory);
     }
   }
 
@@ -77,7 +54,7 @@ public final class KernelInodes {
 
   /** As {@link #openFile}, for an inode of any type. Needs CAP_DAC_READ_SEARCH. */
   int openByHandle(InodeId inode) {
-    int root = LibC.INSTANCE.open(mountPoint.toString(), LibC.O_DIRECTORY | LibC.O_CLOEXEC, 0);
+    int root = descriptors.open(mountPoint.toString(), LibC.O_DIRECTORY);
     if (root < 0) {
       return root;
     }
@@ -88,68 +65,27 @@ public final class KernelInodes {
       Memory.putInt(handle + 8, (int) (inode.value() >>> 32));
       Memory.putInt(handle + 12, (int) inode.value());
       Memory.putInt(handle + 16, 0); // the generation, which is 0 for all our inodes
-      return known(root).device == device
-          ? LibC.INSTANCE.open_by_handle_at(root, handle, O_PATH | LibC.O_CLOEXEC)
+      return descriptors.known(root).device() == device
+          ? (int) descriptors.call(SYS_OPEN_BY_HANDLE_AT, root, handle, O_PATH | LibC.O_CLOEXEC, 0)
           : -1;
     } finally {
       Memory.free(handle);
-      LibC.INSTANCE.close(root);
+      descriptors.close(root);
     }
   }
 
   /** Opens the root with O_PATH; negative if the mount point leads elsewhere. */
   int openRoot() {
-    return closeIfForeign(LibC.INSTANCE.open(mountPoint.toString(), O_PATH | LibC.O_CLOEXEC, 0));
+    return closeIfForeign(descriptors.open(mountPoint.toString(), O_PATH));
   }
 
   /** Returns the descriptor if it is of this mount, and otherwise a negative number. */
   int closeIfForeign(int file) {
-    if (file >= 0 && known(file).device != device) {
-      LibC.INSTANCE.close(file);
+    if (file >= 0 && descriptors.known(file).device() != device) {
+      descriptors.close(file);
       return -1;
     }
     return file;
-  }
-
-  /** The attributes that the kernel has, without a request. All are 0 if this fails. */
-  public static Stat known(int file) {
-    return stat(file, "", LibC.AT_EMPTY_PATH | LibC.AT_STATX_DONT_SYNC);
-  }
-
-  /**
-   * Makes the kernel send GETATTR until it has taken an answer, and returns that. Empty if this
-   * fails.
-   *
-   * @param taken compares an answer with what the kernel has afterwards
-   */
-  static Optional<Stat> refresh(int file, int attempts, BiPredicate<Stat, Stat> taken) {
-    for (int attempt = 0; attempt < attempts; attempt++) {
-      Stat answer = stat(file, "", LibC.AT_EMPTY_PATH | AT_STATX_FORCE_SYNC);
-      if (answer.equals(NOTHING)) {
-        break;
-      }
-      if (taken.test(answer, known(file))) {
-        return Optional.of(answer);
-      }
-    }
-    return Optional.empty();
-  }
-
-  private static Stat stat(int directory, String path, int flags) {
-    long answer = Memory.allocate(STATX_BYTES);
-    try {
-      return LibC.INSTANCE.statx(directory, path, flags, STATX_BASIC_STATS, answer) != 0
-          ? NOTHING
-          : new Stat(
-              Memory.getLong(answer + DEVICE),
-              Memory.getLong(answer + INODE),
-              Memory.getLong(answer + SIZE),
-              Memory.getInt(answer + MODE) & PERMISSION_BITS,
-              Memory.getInt(answer + UID),
-              Memory.getInt(answer + GID));
-    } finally {
-      Memory.free(answer);
-    }
   }
 
   /** Whether the thread's process may have a shared mapping of the inode. */

@@ -4,7 +4,6 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.LibC;
 import java.time.Duration;
 import java.util.function.Function;
 
@@ -95,14 +94,17 @@ public final class KernelPermissions {
   }
 
   /** Closes the descriptor. Returns false if the next request should try again. */
-  private static boolean refresh(int inode) {
+  private boolean refresh(int inode) {
     if (inode < 0) {
       return true;
     }
     try {
-      return KernelInodes.refresh(inode, ATTEMPTS, KernelInodes.Stat::hasRightsOf).isPresent();
+      return calls
+          .descriptors
+          .refresh(inode, ATTEMPTS, OwnDescriptors.Stat::hasRightsOf)
+          .isPresent();
     } finally {
-      LibC.INSTANCE.close(inode);
+      calls.descriptors.close(inode);
     }
   }
 }

@@ -8,9 +8,7 @@ import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.SystemCallException;
 import io.regionfs.threads.DaemonThreads;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -41,6 +39,9 @@ public final class OwnCalls {
 
   private static final int MOST_THREADS = 256;
 
+  /** Takes all descriptors that this class returns. */
+  final OwnDescriptors descriptors;
+
   private final Executor executor =
       new ThreadPoolExecutor(
           0,
@@ -54,7 +55,9 @@ public final class OwnCalls {
   private volatile @Nullable KernelInodes inodes;
   private volatile Function<InodeId, Optional<List<Name>>> paths = directory -> Optional.empty();
 
-  OwnCalls() {}
+  OwnCalls(OwnDescriptors descriptors) {
+    this.descriptors = descriptors;
+  }
 
   /**
    * @param mounted null when the mount is being closed
@@ -78,7 +81,7 @@ public final class OwnCalls {
 
   /** Whether a request comes from one of these threads. */
   public boolean includes(int thread) {
-    return inFlight.get() > 0 && threads.contains(thread);
+    return inFlight.get() > 0 && threads.contains(descriptors.callerOf(thread));
   }
 
   /** The result is false if the calls cannot be made now. */
@@ -110,8 +113,8 @@ public final class OwnCalls {
     if (file < 0) {
       return UNKNOWN_SIZE;
     }
-    KernelInodes.Stat known = KernelInodes.known(file);
-    LibC.INSTANCE.close(file);
+    OwnDescriptors.Stat known = descriptors.known(file);
+    descriptors.close(file);
     return known.device() != 0 ? known.size() : UNKNOWN_SIZE;
   }
 
@@ -122,7 +125,7 @@ public final class OwnCalls {
         mounted -> {
           int descriptor = mounted.openFile(inode);
           if (!opened.complete(descriptor) && descriptor >= 0) {
-            LibC.INSTANCE.close(descriptor);
+            descriptors.close(descriptor);
           }
           return true;
         };
@@ -158,24 +161,19 @@ public final class OwnCalls {
         : paths.apply(nodeId).map(path -> walk(mounted, path)).orElse(-1);
   }
 
-  private static int walk(KernelInodes mounted, List<Name> path) {
+  private int walk(KernelInodes mounted, List<Name> path) {
     int directory = mounted.openRoot();
     for (int i = 0; i < path.size() && directory >= 0; i++) {
       int parent = directory;
       directory = mounted.closeIfForeign(openChild(parent, path.get(i)));
-      LibC.INSTANCE.close(parent);
+      descriptors.close(parent);
     }
     return directory;
   }
 
   /** Returns a descriptor with O_PATH, or the negated errno. */
-  static int openChild(int directory, Name name) {
-    try {
-      String text = new String(name.bytes(), StandardCharsets.ISO_8859_1);
-      return FilesAt.open(directory, text, FilesAt.O_PATH | FilesAt.O_NOFOLLOW, 0);
-    } catch (SystemCallException e) {
-      return -e.errno();
-    }
+  int openChild(int directory, Name name) {
+    return descriptors.open(directory, name.bytes(), FilesAt.O_PATH | FilesAt.O_NOFOLLOW);
   }
 
   /** The number of threads that may be waiting for the answers to their requests. */

@@ -27,6 +27,7 @@ final class Prefetcher {
   private static final long PIECE_BYTES = 1 << 20;
   private static final int PIECES_IN_FLIGHT = 2;
   private static final long READAHEAD = Architecture.choose(187, 213);
+  private static final long PREAD = Architecture.choose(17, 67);
 
   private final Semaphore running = new Semaphore(2);
 
@@ -47,7 +48,7 @@ final class Prefetcher {
       DaemonThreads.start(
           () -> {
             try {
-              read(inodes, file, wanted);
+              inodes.descriptors.whileOpen(() -> read(inodes, file, wanted));
             } finally {
               running.release();
               file.forgetMisses(); // further ones show that the kernel has dropped the pages
@@ -64,23 +65,24 @@ final class Prefetcher {
     if (path < 0) {
       return;
     }
-    int descriptor = LibC.INSTANCE.open("/proc/self/fd/" + path, LibC.O_CLOEXEC, 0);
-    LibC.INSTANCE.close(path);
+    OwnDescriptors descriptors = inodes.descriptors;
+    int descriptor = descriptors.open(descriptors.pathOf(path), LibC.O_RDONLY);
+    descriptors.close(path);
     if (descriptor < 0) {
       return;
     }
     long oneByte = Memory.allocate(1);
     try {
       for (long at = 0; at < file.size.most() && wanted.getAsBoolean(); at += PIECE_BYTES) {
-        long unused = LibC.INSTANCE.syscall(READAHEAD, descriptor, at, PIECE_BYTES, 0, 0, 0);
+        long unused = descriptors.call(READAHEAD, descriptor, at, PIECE_BYTES, 0);
         long earlier = at - (PIECES_IN_FLIGHT - 1) * PIECE_BYTES;
-        if (earlier >= 0 && LibC.INSTANCE.pread(descriptor, oneByte, 1, earlier) < 0) {
+        if (earlier >= 0 && descriptors.call(PREAD, descriptor, oneByte, 1, earlier) < 0) {
           return;
         }
       }
     } finally {
       Memory.free(oneByte);
-      LibC.INSTANCE.close(descriptor);
+      descriptors.close(descriptor);
     }
   }
 }

@@ -24,6 +24,7 @@ final class WriteBackThread implements Runnable {
   static final int NOT_OPEN = -1;
 
   private final InodeId inode;
+  private final OwnDescriptors descriptors;
   private final ToIntFunction<InodeId> reach;
   private final Map<Integer, InodeId> opening;
   private final Semaphore wanted = new Semaphore(0);
@@ -37,8 +38,13 @@ final class WriteBackThread implements Runnable {
    * @param reach returns an O_PATH descriptor of the file, or a negative number
    * @param opening has the file under the id of this thread while it is being opened
    */
-  WriteBackThread(InodeId inode, ToIntFunction<InodeId> reach, Map<Integer, InodeId> opening) {
+  WriteBackThread(
+      InodeId inode,
+      OwnDescriptors descriptors,
+      ToIntFunction<InodeId> reach,
+      Map<Integer, InodeId> opening) {
     this.inode = inode;
+    this.descriptors = descriptors;
     this.reach = reach;
     this.opening = opening;
   }
@@ -57,6 +63,10 @@ final class WriteBackThread implements Runnable {
 
   @Override
   public void run() {
+    descriptors.whileOpen(this::serve);
+  }
+
+  private void serve() {
     try {
       int file = open();
       for (boolean last = file < 0; !last; ) {
@@ -80,28 +90,28 @@ final class WriteBackThread implements Runnable {
       if (path < 0) {
         return path;
       }
-      String name = "/proc/thread-self/fd/" + path;
+
       // These calls fail, and load all classes that the later ones need.
       int unused = close(Descriptors.tryDuplicate(LibC.INSTANCE.open("", LibC.O_CLOEXEC, 0)));
-      return openIsolated(name, path);
+      return openIsolated(path);
     } finally {
       opening.remove(self);
     }
   }
 
-  private static int openIsolated(String name, int path) {
-    CompletableFuture<Boolean> isolated = new CompletableFuture<>();
+  private int openIsolated(int path) {
+    String name = descriptors.pathOf(path);
+    Semaphore opened = new Semaphore(0);
     DaemonThreads.start(
         () -> {
-          if (isolated.join()) {
-            LibC.INSTANCE.close(path); // in the table of the other threads
-          }
+          opened.acquireUninterruptibly();
+          descriptors.close(path); // in the table of the other threads
         },
         "fuse-write-back-start");
-    isolated.complete(Descriptors.isolateThread(path));
+    Descriptors.isolateThread(Descriptors.NONE);
     // With O_NONBLOCK, the open does not wait for a program's F_SETLEASE.
     int file = LibC.INSTANCE.open(name, LibC.O_CLOEXEC | LibC.O_NONBLOCK, 0);
-    LibC.INSTANCE.close(path);
+    opened.release();
     return file;
   }
 

@@ -31,6 +31,7 @@ public final class WriteBacks {
   private static final int MOST_OPEN = 256;
 
   private final KernelNotifier notifier;
+  private final OwnDescriptors descriptors;
   private final ToIntFunction<InodeId> reach;
   private final Runnable waiting;
   private final AtomicInteger inFlight = new AtomicInteger();
@@ -40,14 +41,20 @@ public final class WriteBacks {
   private final Map<Integer, InodeId> opening = new ConcurrentHashMap<>();
 
   private volatile boolean stopped;
+  private volatile boolean keepsOpen = true;
 
   /**
    * @param reach returns an O_PATH descriptor of a file, or a negative number
    * @param waiting called when the calling thread begins to wait for the answers to requests
    */
-  WriteBacks(KernelNotifier notifier, ToIntFunction<InodeId> reach, Runnable waiting) {
+  WriteBacks(
+      KernelNotifier notifier,
+      OwnDescriptors descriptors,
+      ToIntFunction<InodeId> reach,
+      Runnable waiting) {
     this.waiting = waiting;
     this.notifier = notifier;
+    this.descriptors = descriptors;
     this.reach = reach;
   }
 
@@ -57,7 +64,7 @@ public final class WriteBacks {
       return false;
     }
     WriteBackThread thread = threads.computeIfAbsent(inode, this::start);
-    int errno;
+    int errno = 0;
     inFlight.incrementAndGet();
     try {
       waiting.run();
@@ -68,10 +75,10 @@ public final class WriteBacks {
       throw new IllegalStateException(e);
     } finally {
       inFlight.decrementAndGet();
-    }
-    if (errno == WriteBackThread.NOT_OPEN || stopped || threads.size() > MOST_OPEN) {
-      threads.remove(inode, thread);
-      thread.stop();
+      if (errno == WriteBackThread.NOT_OPEN || !keepsOpen || threads.size() > MOST_OPEN) {
+        threads.remove(inode, thread);
+        thread.stop();
+      }
     }
     if (errno > 0) {
       throw new FsException(
@@ -87,7 +94,7 @@ public final class WriteBacks {
   }
 
   private WriteBackThread start(InodeId inode) {
-    WriteBackThread thread = new WriteBackThread(inode, reach, opening);
+    WriteBackThread thread = new WriteBackThread(inode, descriptors, reach, opening);
     DaemonThreads.start(thread, "fuse-write-back");
     return thread;
   }
@@ -103,7 +110,15 @@ public final class WriteBacks {
   /** The mount is about to be closed. */
   void stop() {
     stopped = true;
-    threads.keySet().forEach(this::end);
+    keepOpen(false);
+  }
+
+  /** Whether files stay open between write-backs. A planned restart waits until none is open. */
+  public void keepOpen(boolean keep) {
+    keepsOpen = keep && !stopped;
+    if (!keep) {
+      threads.keySet().forEach(this::end);
+    }
   }
 
   /** Answers the request if it is about one of the node's descriptors. */

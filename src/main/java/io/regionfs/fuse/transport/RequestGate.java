@@ -1,4 +1,4 @@
-package io.regionfs.fuse;
+package io.regionfs.fuse.transport;
 
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -9,7 +9,7 @@ import java.util.concurrent.locks.LockSupport;
  * the requests that they have received; the kernel sends these again to the next process. Passing
  * the open gate costs two atomic updates. Safe for use by many threads.
  */
-final class RequestGate {
+public final class RequestGate {
   /** No request begins. Notices still do, because requests in progress may need them. */
   private static final int DRAINING = 1 << 29;
 
@@ -23,13 +23,13 @@ final class RequestGate {
   /** The bits above, and the number of requests and notices in progress. */
   private final AtomicInteger state = new AtomicInteger();
 
-  /** {@link #leave} must follow. */
-  void enterRequest() {
+  /** For a request, or a call that causes some. {@link #leave} must follow. */
+  public void enterRequest() {
     enter(DRAINING);
   }
 
   /** For a notice that waits for requests. {@link #leave} must follow. */
-  void enterNotice() {
+  public void enterNotice() {
     enter(SHUT);
   }
 
@@ -40,7 +40,7 @@ final class RequestGate {
     }
   }
 
-  void leave() {
+  public void leave() {
     state.decrementAndGet();
   }
 
@@ -64,7 +64,7 @@ final class RequestGate {
    *
    * @return false if there was no such moment in time; the gate is open then
    */
-  boolean shut(Duration patience) {
+  public boolean shut(Duration patience) {
     long end = System.nanoTime() + patience.toNanos();
     for (long nanos = FIRST_ATTEMPT_NANOS;
         System.nanoTime() - end < 0;
@@ -83,7 +83,7 @@ final class RequestGate {
     return false;
   }
 
-  synchronized void open() {
+  public synchronized void open() {
     state.updateAndGet(now -> now & ~(DRAINING | SHUT));
     notifyAll();
   }

@@ -1,0 +1,142 @@
+package io.regionfs.posix;
+
+import io.regionfs.threads.DaemonThreads;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes system calls that no signal ends. A thread in such a call outlives a kill, and so does its
+ * table of descriptors with all ports and file locks. So after {@link #isolate} the calls are made
+ * by threads that share a table of their own. A descriptor that such a call returns is valid only
+ * in further calls of this object. Thread-safe.
+ */
+public final class IsolatedCalls implements AutoCloseable {
+  private static final long SYS_CLOSE = Architecture.choose(3, 57);
+  private static final int EBADF = 9;
+  private static final long IDLE_SECONDS = 10;
+
+  /**
+   * @param starter keeps the table. Threads inherit it, so this one starts all others.
+   * @param descriptors the table's directory in /proc
+   */
+  private record Table(ExecutorService starter, ThreadPoolExecutor makers, String descriptors) {}
+
+  private final String name;
+
+  /** The ids of the threads of each call in progress, in both directions. */
+  private final Map<Integer, Integer> makers = new ConcurrentHashMap<>();
+
+  private final Map<Integer, Integer> callers = new ConcurrentHashMap<>();
+
+  /** Null: callers make their calls themselves. */
+  private volatile @Nullable Table table;
+
+  /**
+   * @param name of the threads
+   */
+  public IsolatedCalls(String name) {
+    this.name = name;
+  }
+
+  /**
+   * Called before the first call.
+   *
+   * @param kept the only descriptor that the table gets, or {@link Descriptors#NONE}
+   */
+  public void isolate(int kept) {
+    ExecutorService starter = Executors.newSingleThreadExecutor(DaemonThreads.named(name));
+    String descriptors = CompletableFuture.supplyAsync(() -> leaveTable(kept), starter).join();
+    table =
+        new Table(
+            starter,
+            new ThreadPoolExecutor(
+                0,
+                Integer.MAX_VALUE,
+                IDLE_SECONDS,
+                TimeUnit.SECONDS,
+                new SynchronousQueue<>(),
+                DaemonThreads.numbered(name)),
+            descriptors);
+  }
+
+  private static String leaveTable(int kept) {
+    Path thread;
+    try {
+      thread = Path.of("/proc/thread-self").toRealPath();
+    } catch (IOException e) {
+      thread = Path.of("/proc/self/task/" + LibC.INSTANCE.gettid());
+    }
+    long unused = make(SYS_CLOSE, -1, 0, 0, 0, 0); // fails, and loads all classes that a call needs
+    Descriptors.isolateThread(kept);
+    return thread + "/fd/";
+  }
+
+  /** Returns the result of a system call, or the negated errno. */
+  public long call(long number, long a, long b, long c, long d, long e) {
+    Table isolated = table;
+    if (isolated == null) {
+      return make(number, a, b, c, d, e);
+    }
+    int caller = LibC.INSTANCE.gettid();
+    CompletableFuture<Long> result = new CompletableFuture<>();
+    Runnable task =
+        () -> {
+          int maker = LibC.INSTANCE.gettid();
+          callers.put(maker, caller);
+          makers.put(caller, maker);
+          long returned = make(number, a, b, c, d, e);
+          makers.remove(caller);
+          callers.remove(maker);
+          result.complete(returned);
+        };
+    if (!isolated.makers.getQueue().offer(task)) { // no thread is idle
+      try {
+        CompletableFuture.runAsync(() -> isolated.makers.execute(task), isolated.starter).join();
+      } catch (RejectedExecutionException closed) {
+        return -EBADF;
+      }
+    }
+    return result.join();
+  }
+
+  private static long make(long number, long a, long b, long c, long d, long e) {
+    long result = LibC.INSTANCE.syscall(number, a, b, c, d, e, 0);
+    return result < 0 ? -LibC.errno() : result;
+  }
+
+  /** The thread that is in the kernel while this one is in {@link #call}. */
+  public int makerOf(int caller) {
+    return makers.getOrDefault(caller, caller);
+  }
+
+  /** The inverse of {@link #makerOf}. Any other thread stands for itself. */
+  public int callerOf(int maker) {
+    return callers.isEmpty() ? maker : callers.getOrDefault(maker, maker);
+  }
+
+  /** A path by which any thread reaches a descriptor of this object. */
+  public String pathOf(int descriptor) {
+    Table isolated = table;
+    return (isolated == null ? "/proc/self/fd/" : isolated.descriptors) + descriptor;
+  }
+
+  /** The table ends with the last call in progress. Later calls may fail with EBADF. */
+  @Override
+  public void close() {
+    Table isolated = table;
+    if (isolated != null && !isolated.starter.isShutdown()) {
+      isolated.starter.execute(isolated.makers::shutdown); // after the starts that are waiting
+      isolated.starter.shutdown();
+    }
+  }
+}
