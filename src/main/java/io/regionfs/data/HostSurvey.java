@@ -171,7 +171,8 @@ public final class HostSurvey {
     ClusterNode answer = regions.askLoad(host, afterRemovals);
     checkInterrupt();
     if (answer != null && answer.isLoadKnown()) {
-      answers.put(host.id(), answer);
+      // The service refuses files for a host until it has heard of the end of its drain.
+      answers.put(host.id(), host.drained() && !answer.drained() ? host : answer);
       avoidedUntil.remove(host.id());
     } else {
       long now = environment.nanos();

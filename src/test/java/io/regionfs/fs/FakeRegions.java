@@ -8,6 +8,7 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -23,6 +24,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.UnaryOperator;
 
 /** The memory of a cluster as arrays, shared by all nodes of a test. */
 public final class FakeRegions implements Regions {
@@ -37,11 +39,19 @@ public final class FakeRegions implements Regions {
   /** Homes that are lost. */
   final Set<NodeId> lost = ConcurrentHashMap.newKeySet();
 
+  /** What a host says of itself, from what the service lists. */
+  volatile UnaryOperator<ClusterNode> loads = listed -> listed;
+
   /** Runs during each write. */
   public volatile Runnable whileWritten = () -> {};
 
   /** Whether a host lends memory and has some left. */
   volatile boolean room = true;
+
+  @Override
+  public ClusterNode askLoad(ClusterNode host, boolean afterRemovals) {
+    return loads.apply(host);
+  }
 
   @Override
   public boolean hasRoom() {

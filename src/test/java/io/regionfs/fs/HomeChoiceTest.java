@@ -9,6 +9,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.HostLoad;
 import io.regionfs.threads.SystemEnvironment;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
@@ -150,6 +151,17 @@ class HomeChoiceTest {
     for (int i = 0; i < 50; i++) {
       assertThat(choice.choose("")).isEqualTo(TWO);
     }
+  }
+
+  /** The service would refuse the file. */
+  @Test
+  void aHostStaysDrainedUntilTheServiceKnowsThatItIsNot() {
+    host(SELF, 1000, 0);
+    drained.add(TWO);
+    host(TWO, 0, 0);
+    regions.loads = listed -> listed.with(HostLoad.newBuilder().setCapacityBytes(1000).build());
+    assertThat(choice.choose("node2")).isEqualTo(SELF);
+    assertThat(choice.others(SELF, 1)).isEmpty();
   }
 
   @Test
