@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  * UNREPORTED  ALLOWED     the service answers with a number of bytes
  * UNREPORTED  UNLIMITED   the service answers that no quota limits the file
  * ALLOWED     UNREPORTED  the region needs more, and the service is asked again
- * ALLOWED     UNREPORTED  the region frees memory, or has a surplus after 0.5 s without a request
+ * ALLOWED     UNREPORTED  the region frees memory, or has a surplus after a refusal or 0.5 s idle
  * UNLIMITED   ALLOWED     the region needs memory after 2 s or newer quotas, and is limited now
  * ALLOWED     UNKNOWN     10 s have passed without a request, unless the region is direct
  * UNLIMITED   UNKNOWN     10 s have passed without a request
@@ -232,6 +232,9 @@ public final class Allowances implements AutoCloseable {
           Allowance answer = mine.ask(metadata, held, needed, needed + ahead);
           if (answer.unlimited() || answer.bytes() >= needed) {
             return;
+          }
+          if (answer.bytes() > held) {
+            giveBack(region); // after a refusal the service has nobody wait for this surplus
           }
           if (!answer.othersAhead() || environment.nanos() - start > OTHERS_NANOS) {
             throw new FsException(

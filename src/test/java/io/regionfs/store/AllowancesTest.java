@@ -135,6 +135,21 @@ class AllowancesTest {
   }
 
   @Test
+  void aRefusedRegionLeavesItsSurplusToOthersAtOnce() throws Exception {
+    home.restart(LentMemoryFixture.withoutThreads());
+    home.memory.limitBy(service, Duration.ZERO);
+    service.limit = 10L * PAGE;
+    try (Region one = region(1);
+        Region other = region(2)) {
+      one.write(0, bytes, 0, 4 * PAGE);
+      one.write(4 * PAGE, bytes, 0, PAGE);
+      assertThat(service.used()).isEqualTo(9 * PAGE);
+      refused(Errno.EDQUOT, () -> one.write(5 * PAGE, bytes, 0, 6 * PAGE));
+      other.write(0, bytes, 0, 5 * PAGE);
+    }
+  }
+
+  @Test
   void theLimitIsExactToAPage() {
     service.limit = 10L * PAGE;
     try (Region one = region(1);
