@@ -329,7 +329,10 @@ public final class RemoteRegions implements Regions {
   @Override
   public @Nullable ClusterNode askLoad(ClusterNode host, boolean afterRemovals) {
     AskLoad.Builder ask = AskLoad.newBuilder().setAfterRemovals(afterRemovals);
-    Reply reply = caller.tryAsk(host.id(), HomeCall.newBuilder().setLoad(ask).build());
+    Reply reply;
+    do {
+      reply = caller.tryAsk(host.id(), HomeCall.newBuilder().setLoad(ask).build());
+    } while (reply != null && reply.getHome().getLoad().getStillFreeing());
     if (reply == null || reply.getErrno() == Errno.EAGAIN.code()) {
       return null;
     }

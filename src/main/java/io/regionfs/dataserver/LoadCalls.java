@@ -39,13 +39,13 @@ final class LoadCalls implements AutoCloseable {
 
   void answer(AskLoad ask, Consumer<Reply> reply) {
     if (!ask.getAfterRemovals() || replicator == null) {
-      reply.accept(load());
+      reply.accept(load(false));
       return;
     }
     Replicator backups = replicator;
     CompletableFuture<Boolean> freed =
         memory.environment().completeAfter(new CompletableFuture<>(), REMOVALS, false);
-    var unused = freed.thenRun(() -> reply.accept(load()));
+    var unused = freed.thenAccept(all -> reply.accept(load(!all && memory.isFreeing())));
     workers.executeUnlessClosed(
         () -> {
           try {
@@ -53,16 +53,20 @@ final class LoadCalls implements AutoCloseable {
           } catch (FsException e) {
             LOG.debug("Removed files may still hold memory: {}", e.getMessage());
           }
-          backups.afterDrops(() -> freed.complete(true));
+          var awaited =
+              memory
+                  .removalsInProgress()
+                  .thenRun(() -> backups.afterDrops(() -> freed.complete(true)));
         });
   }
 
-  private Reply load() {
+  private Reply load(boolean stillFreeing) {
     HostLoad.Builder load =
         HostLoad.newBuilder()
             .setCapacityBytes(memory.offeredBytes())
             .setUsedBytes(memory.takenBytes())
-            .setDrained(memory.isDraining());
+            .setDrained(memory.isDraining())
+            .setStillFreeing(stillFreeing);
     return Reply.newBuilder().setHome(HomeReply.newBuilder().setLoad(load)).build();
   }
 

@@ -16,6 +16,7 @@ final class Budget {
   private volatile @Nullable BooleanSupplier reclaim;
 
   private final AtomicInteger directRegions = new AtomicInteger();
+  private final AtomicInteger freeing = new AtomicInteger();
   private final List<Runnable> watchers = new CopyOnWriteArrayList<>();
 
   Budget(long limitBytes) {
@@ -97,6 +98,21 @@ final class Budget {
   void count(long bytes) {
     used.addAndGet(bytes);
     tellWatchers();
+  }
+
+  /** Releases bytes after the kernel has freed them, which takes a second for a few GiB. */
+  void releaseAfter(Runnable free, long bytes) {
+    freeing.incrementAndGet();
+    try {
+      free.run();
+      release(bytes);
+    } finally {
+      freeing.decrementAndGet();
+    }
+  }
+
+  boolean isFreeing() {
+    return freeing.get() > 0;
   }
 
   void release(long bytes) {

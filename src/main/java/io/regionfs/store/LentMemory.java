@@ -34,6 +34,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.function.BiConsumer;
@@ -91,6 +92,7 @@ public final class LentMemory implements Regions {
   private final ByteCounts traffic = new ByteCounts();
 
   private final BackupReplicas held;
+  private final Set<CompletableFuture<Void>> removals = ConcurrentHashMap.newKeySet();
   private final CachedReplicas cached;
 
   /** The layout versions in which the latest regions have left this host, the oldest first. */
@@ -666,15 +668,34 @@ public final class LentMemory implements Regions {
    * @param end ends the region, unless another thread has removed it
    */
   private void remove(InodeId inode, LentRegion region, boolean deleted, Runnable end) {
-    if (regions.remove(inode, region)) {
-      ChangeOrder order = region.changes().order();
-      if (order != null) {
-        order.regionRemoved(deleted);
+    CompletableFuture<Void> removal = new CompletableFuture<>();
+    removals.add(removal);
+    try {
+      if (regions.remove(inode, region)) {
+        ChangeOrder order = region.changes().order();
+        if (order != null) {
+          order.regionRemoved(deleted);
+        }
+        end.run();
+        region.changes().order(null); // who has it open now hears that it is gone
+        host.allowances().forget(inode);
       }
-      end.run();
-      region.changes().order(null); // who has it open now hears that it is gone
-      host.allowances().forget(inode);
+    } finally {
+      removals.remove(removal);
+      removal.complete(null);
     }
+  }
+
+  /** Completes when the regions and backups are freed that other threads are removing now. */
+  public CompletableFuture<Void> removalsInProgress() {
+    // A backup is dropped under this lock.
+    return held.underLock(
+        () -> CompletableFuture.allOf(removals.toArray(new CompletableFuture<?>[0])));
+  }
+
+  /** Whether the kernel is freeing a region's memory. That waits for nothing else. */
+  public boolean isFreeing() {
+    return host.budget().isFreeing();
   }
 
   @Override

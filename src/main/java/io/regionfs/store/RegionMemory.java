@@ -428,14 +428,17 @@ final class RegionMemory {
    *     file is then cut to length 0, so that they do not keep the old bytes
    */
   void drop(boolean open) {
+    host.budget().releaseAfter(() -> delete(open), countedBytes);
+    countedBytes = 0;
+    extents = new ExtentSet();
+  }
+
+  private void delete(boolean open) {
     host.pieces().unmapAll(mapped);
     if (open) {
       host.files().setLength(inode, 0);
     }
     host.files().delete(inode);
-    host.budget().release(countedBytes);
-    countedBytes = 0;
-    extents = new ExtentSet();
   }
 
   /**
