@@ -53,7 +53,7 @@ final class LoadCalls implements AutoCloseable {
           } catch (FsException e) {
             LOG.debug("Removed files may still hold memory: {}", e.getMessage());
           }
-          var awaited =
+          var unusedToo =
               memory
                   .removalsInProgress()
                   .thenRun(() -> backups.afterDrops(() -> freed.complete(true)));

@@ -92,7 +92,7 @@ public final class LentMemory implements Regions {
   private final ByteCounts traffic = new ByteCounts();
 
   private final BackupReplicas held;
-  private final Set<CompletableFuture<Void>> removals = ConcurrentHashMap.newKeySet();
+  private final RunningRemovals removals = new RunningRemovals();
   private final CachedReplicas cached;
 
   /** The layout versions in which the latest regions have left this host, the oldest first. */
@@ -659,7 +659,7 @@ public final class LentMemory implements Regions {
     }
     LentRegion region = regions.get(inode);
     if (region != null) {
-      remove(inode, region, true, () -> region.drop(slots, open));
+      removals.run(() -> remove(inode, region, true, () -> region.drop(slots, open)));
     }
   }
 
@@ -668,29 +668,20 @@ public final class LentMemory implements Regions {
    * @param end ends the region, unless another thread has removed it
    */
   private void remove(InodeId inode, LentRegion region, boolean deleted, Runnable end) {
-    CompletableFuture<Void> removal = new CompletableFuture<>();
-    removals.add(removal);
-    try {
-      if (regions.remove(inode, region)) {
-        ChangeOrder order = region.changes().order();
-        if (order != null) {
-          order.regionRemoved(deleted);
-        }
-        end.run();
-        region.changes().order(null); // who has it open now hears that it is gone
-        host.allowances().forget(inode);
+    if (regions.remove(inode, region)) {
+      ChangeOrder order = region.changes().order();
+      if (order != null) {
+        order.regionRemoved(deleted);
       }
-    } finally {
-      removals.remove(removal);
-      removal.complete(null);
+      end.run();
+      region.changes().order(null); // who has it open now hears that it is gone
+      host.allowances().forget(inode);
     }
   }
 
   /** Completes when the regions and backups are freed that other threads are removing now. */
   public CompletableFuture<Void> removalsInProgress() {
-    // A backup is dropped under this lock.
-    return held.underLock(
-        () -> CompletableFuture.allOf(removals.toArray(new CompletableFuture<?>[0])));
+    return held.underLock(removals::ended); // backups and moved regions are freed under this lock
   }
 
   /** Whether the kernel is freeing a region's memory. That waits for nothing else. */
