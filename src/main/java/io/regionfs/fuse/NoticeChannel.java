@@ -48,7 +48,7 @@ final class NoticeChannel implements FuseChannel {
         && Memory.getLong(address + InvalidInode.OFFSET) < 0) {
       return channel.tell(address, bytes); // drops only attributes
     }
-    gate.enterNotice();
+    gate.enterNeeded();
     try {
       return isolated == Descriptors.NONE
           ? channel.tell(address, bytes)

@@ -5,6 +5,7 @@ import io.regionfs.fuse.activity.MountActivity;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.cache.PassThrough;
+import io.regionfs.fuse.cache.PendingPageWrites;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.Request;
@@ -140,7 +141,9 @@ public final class RequestService implements RequestHandler {
   @Override
   public void serve(Request request, Reply reply) {
     long unique = request.unique();
-    gate.enterRequest();
+    if (!gate.tryEnterRequest()) {
+      enterDuringPause(request);
+    }
     try {
       if (SelfRequest.is(request)) {
         reply.begin(unique);
@@ -157,6 +160,15 @@ public final class RequestService implements RequestHandler {
     } finally {
       gate.leave();
       caches.pageWrites().end(unique);
+    }
+  }
+
+  private void enterDuringPause(Request request) {
+    waits();
+    if (PendingPageWrites.bringsPages(request) || caches.descriptors().isUsedBy(request.thread())) {
+      gate.enterNeeded();
+    } else {
+      gate.enterRequest();
     }
   }
 

@@ -8,7 +8,9 @@ import io.regionfs.posix.IsolatedCalls;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.nio.charset.Charset;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiPredicate;
 import java.util.function.LongUnaryOperator;
 
@@ -44,6 +46,9 @@ public final class OwnDescriptors implements AutoCloseable {
   private final IsolatedCalls calls = new IsolatedCalls("fuse-call");
   private final RequestGate gate;
 
+  /** By the id of a thread: how many calls and pieces of work it is in. */
+  private final Map<Integer, Integer> users = new ConcurrentHashMap<>();
+
   /**
    * @param device the major number in the low half, the minor one in the high half
    */
@@ -71,22 +76,39 @@ public final class OwnDescriptors implements AutoCloseable {
   }
 
   private long call(long number, long a, long b, long c, long d, long e) {
-    gate.enterRequest();
+    int self = enter();
     try {
       return calls.call(number, a, b, c, d, e);
     } finally {
-      gate.leave();
+      leave(self);
     }
   }
 
   /** Runs work that keeps a file open without O_PATH. The end of the process would flush it. */
   void whileOpen(Runnable work) {
-    gate.enterRequest();
+    int self = enter();
     try {
       work.run();
     } finally {
-      gate.leave();
+      leave(self);
     }
+  }
+
+  private int enter() {
+    gate.enterNeeded();
+    int self = LibC.INSTANCE.gettid();
+    users.merge(self, 1, Integer::sum);
+    return self;
+  }
+
+  private void leave(int self) {
+    users.compute(self, (thread, depth) -> depth == 1 ? null : depth - 1);
+    gate.leave();
+  }
+
+  /** Whether a request of this thread comes from a call or work of this object. */
+  public boolean isUsedBy(int sender) {
+    return users.containsKey(callerOf(sender));
   }
 
   /** The caller closes the descriptor. */

@@ -38,7 +38,7 @@ public final class PendingPageWrites {
     }
   }
 
-  private static boolean bringsPages(Request request) {
+  public static boolean bringsPages(Request request) {
     return request.length() >= Write.DATA
         && request.opcode() == Opcode.WRITE
         && (request.int32(Write.WRITE_FLAGS) & Write.FROM_CACHE) != 0;

@@ -10,7 +10,7 @@ import java.util.concurrent.locks.LockSupport;
  * the open gate costs two atomic updates. Safe for use by many threads.
  */
 public final class RequestGate {
-  /** No request begins. Notices still do, because requests in progress may need them. */
+  /** Only what requests in progress may need still begins. */
   private static final int DRAINING = 1 << 29;
 
   /** Nothing is in progress, and nothing begins. */
@@ -20,24 +20,39 @@ public final class RequestGate {
   private static final long LONGEST_ATTEMPT_NANOS = Duration.ofMillis(400).toNanos();
   private static final long POLL_NANOS = 100_000;
 
-  /** The bits above, and the number of requests and notices in progress. */
+  /** The bits above, and the number of requests, notices and calls in progress. */
   private final AtomicInteger state = new AtomicInteger();
 
-  /** For a request, or a call that causes some. {@link #leave} must follow. */
+  /** {@link #leave} must follow. */
   public void enterRequest() {
     enter(DRAINING);
   }
 
-  /** For a notice that waits for requests. {@link #leave} must follow. */
-  public void enterNotice() {
+  /** As {@link #enterRequest}, but returns false instead of waiting. */
+  public boolean tryEnterRequest() {
+    return tryEnter(DRAINING);
+  }
+
+  /**
+   * For what requests in progress may be waiting for: a notice, a call on the own mount, or a
+   * request that these cause. {@link #leave} must follow.
+   */
+  public void enterNeeded() {
     enter(SHUT);
   }
 
   private void enter(int barrier) {
-    while ((state.incrementAndGet() & barrier) != 0) {
-      leave();
+    while (!tryEnter(barrier)) {
       awaitOpen(barrier);
     }
+  }
+
+  private boolean tryEnter(int barrier) {
+    if ((state.incrementAndGet() & barrier) == 0) {
+      return true;
+    }
+    leave();
+    return false;
   }
 
   public void leave() {
