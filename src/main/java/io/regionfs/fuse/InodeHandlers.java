@@ -3,6 +3,7 @@ package io.regionfs.fuse;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.FailedWrites.Author;
+import io.regionfs.fuse.cache.AnsweredSizes;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PageCache;
 import io.regionfs.fuse.protocol.NodeIds;
@@ -116,23 +117,28 @@ final class InodeHandlers {
   }
 
   private void setAndAnswer(Request in, Reply out, @Nullable OpenFile truncated) {
+    AnsweredSizes sizes = caches.pageCache().sizes();
+    long mark = sizes.markSet(in.node());
     Author author = caches.isRefreshing(in.thread()) ? Author.KERNEL : failedWrites.authorOf(in);
     Attributes attributes =
         author == Author.PROGRAM ? set(in, truncated) : fileSystem.attributes(in.node());
     if (author == Author.UNKNOWN && attributes.size() != in.offset(SetAttr.SIZE)) {
-      caches.pageCache().sizes().beforeRefusedSet(attributes, in.thread());
+      sizes.beforeRefusedSet(attributes, in.thread());
       failedWrites.onRefused(in);
       throw new FsException(
           Errno.EIO,
           "file %s is not truncated: the kernel may be undoing a failed write; repeat the call"
               .formatted(in.node()));
     }
-    caches
-        .pageCache()
-        .sizes()
-        .beforeSet(attributes, has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE), in.thread());
-    caches.permissions().onSet(in.nodeId(), attributes);
-    AttributeWriter.sendAttributes(out, attributes, 0);
+    sizes.answerSet(
+        attributes,
+        mark,
+        has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE),
+        in.thread(),
+        answer -> {
+          caches.permissions().onSet(in.nodeId(), answer);
+          AttributeWriter.sendAttributes(out, answer, 0);
+        });
   }
 
   private Attributes set(Request in, @Nullable OpenFile truncated) {

@@ -14,6 +14,7 @@ public final class Processes {
   private static final int STDIN = 0;
   private static final int STDOUT = 1;
   private static final int STDERR = 2;
+  private static final int ESRCH = 3;
 
   private Processes() {}
 
@@ -54,6 +55,19 @@ public final class Processes {
       return stat.startsWith("D", stat.lastIndexOf(')') + 2);
     } catch (IOException e) {
       return false;
+    }
+  }
+
+  /**
+   * False if a thread sleeps or has ended.
+   *
+   * @param thread 0 for one that this process does not see
+   */
+  public static boolean mayBeRunning(int thread) {
+    try {
+      return read(Integer.toString(thread), "status").contains("\nState:\tR");
+    } catch (IOException endedOrHidden) {
+      return thread == 0 || LibC.INSTANCE.kill(thread, 0) == 0 || LibC.errno() != ESRCH;
     }
   }
 

@@ -5,6 +5,7 @@ import io.regionfs.testing.Seeds;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -49,6 +50,38 @@ class RacingReadersIT extends SharedCluster {
             there,
             cluster.mnt(2).resolve(layout),
             baseMiB << 20)
+        .succeeded();
+  }
+
+  /** The kernel takes the size from the answer to any change of attributes, however old it is. */
+  @Test
+  void aReadFindsTheNewSizeWhileAnotherProgramSetsTheTimes() throws Exception {
+    Path there = Files.write(cluster.mnt(1).resolve("touched"), new byte[1]);
+    String program =
+        """
+        import os, random, sys, threading
+        there, here, rounds = sys.argv[1:]
+        file, other = os.open(here, os.O_RDWR), os.open(here, os.O_RDONLY)
+        def touch():
+            while True:
+                os.utime(other)
+        threading.Thread(target=touch, daemon=True).start()
+        random.seed(1)
+        for _ in range(int(rounds)):
+            size = random.randrange(1, 300_000)
+            os.truncate(there, size)
+            found = len(os.pread(file, 1 << 20, 0))
+            assert found == size, f"read {found} of {size} bytes"
+        """;
+    cluster
+        .shell
+        .run(
+            "python3",
+            "-c",
+            program,
+            there,
+            cluster.mnt(2).resolve("touched"),
+            Rounds.of(500, 5000))
         .succeeded();
   }
 }

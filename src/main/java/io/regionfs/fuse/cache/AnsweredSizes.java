@@ -5,8 +5,10 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.RegionStat;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -122,22 +124,46 @@ public final class AnsweredSizes {
   public void beforeRefusedSet(Attributes current, int thread) {
     CachedFile file = files.find(current.inode());
     if (file != null && current.size() > 0) {
-      beforeSet(current, true, thread);
+      prepareSet(file, current.size(), true, thread);
       growth.raiseAside(file, current.size());
     }
   }
 
-  /** Called before the answer to SETATTR, whose size the kernel always takes. */
-  public void beforeSet(Attributes answer, boolean truncated, int thread) {
-    CachedFile file = files.find(answer.inode());
+  /** For {@link #answerSet}. Called before the request reads the file's size. */
+  public long markSet(InodeId inode) {
+    CachedFile file = files.find(inode);
+    return file == null ? 0 : file.size.set.raises();
+  }
+
+  /** Answers a SETATTR, whose size the kernel always takes ({@link SetSize}). */
+  public void answerSet(
+      Attributes found, long mark, boolean truncated, int thread, Consumer<Attributes> send) {
+    CachedFile file = files.find(found.inode());
     if (file == null) {
+      send.accept(found);
       return;
     }
+    prepareSet(file, found.size(), truncated, thread);
+    SetSize set = file.size.set;
+    // What was raised during a truncation may be from before it.
+    long size = set.choose(found.size(), truncated ? SetSize.IGNORES_RAISES : mark, thread);
+    if (size > found.size()) {
+      growth.beforeResized(file, size, thread);
+    }
+    send.accept(
+        size == found.size()
+            ? found
+            : found.with(
+                new RegionStat(size, found.allocatedBytes(), found.mtime(), found.ctime())));
+    set.onSent(thread);
+  }
+
+  private void prepareSet(CachedFile file, long size, boolean truncated, int thread) {
     file.size.onInodeLocked();
     if (truncated) {
       boolean unused = file.revoke(); // the answer leaves no valid attributes
       growth.onTruncated(file);
     }
-    growth.beforeResized(file, answer.size(), thread);
+    growth.beforeResized(file, size, thread);
   }
 }

@@ -33,13 +33,15 @@ final class KernelSize {
   static final long ANY = Long.MAX_VALUE;
 
   /** A size counts as taken after this time, if no later request has proved that. */
-  private static final long TAKING_NANOS = Duration.ofMillis(250).toNanos();
+  static final long TAKING_NANOS = Duration.ofMillis(250).toNanos();
 
   /** For a reader that has been woken to look at the size. No request tells when it has. */
   private static final long WAKING_NANOS = Duration.ofMillis(100).toNanos();
 
   /** Where false zeros may begin. */
   record Padding(long from) {}
+
+  final SetSize set = new SetSize();
 
   @GuardedBy("this")
   private long most = UNKNOWN;
@@ -205,6 +207,7 @@ final class KernelSize {
                 return truncations == since;
               });
       if (current) {
+        set.beforeRaise(size);
         send.run();
       }
       return current;
@@ -280,10 +283,12 @@ final class KernelSize {
   /** A request has come for which the kernel locks the inode, so earlier changes have ended. */
   synchronized void onInodeLocked() {
     answered = 0;
+    set.onInodeLocked();
   }
 
   /** A request of this thread has come, so its earlier change has ended. */
   synchronized void onRequestOf(int thread) {
+    set.onRequestOf(thread);
     if (thread != 0 && thread == answeredThread) {
       answered = 0;
     }
