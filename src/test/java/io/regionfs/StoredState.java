@@ -45,7 +45,14 @@ public enum StoredState {
    * Inode 4 is removed but open, and node 1 is changing directory 5, whose files have copies. Node
    * 3 has lost its lease, and keeps the reserved tree /private.
    */
-  RELEASE_0_5_0("/release-0.5.0/state.tar.gz");
+  RELEASE_0_5_0("/release-0.5.0/state.tar.gz"),
+
+  /**
+   * Of commit cb86584b, laid out as the last one. Two hosts have used copies, stripes, a quota and
+   * a cache of a bucket. Beside it, target/ has generations 2 and 3 of their rotated checkpoints,
+   * as {@code persist --keep 2} has left them.
+   */
+  RELEASE_0_6_0("/release-0.6.0/state.tar.gz");
 
   private final String resource;
 

@@ -47,6 +47,7 @@ class StoredStateTest {
   private static final long FINGERPRINT_OF_0_3_0 = 0x20bf0906ea6fcaf2L;
   private static final long FINGERPRINT_OF_0_4_0 = 0xe18e87e7a52ab0deL;
   private static final long FINGERPRINT_OF_0_5_0 = 0xeed35f1c3d799feL;
+  private static final long FINGERPRINT_OF_0_6_0 = 0x7215d42c9805b81fL;
 
   private static final long EXPORTED = 35;
   private static final long UNLINKED = 36;
@@ -129,6 +130,19 @@ class StoredStateTest {
           assertThat(state.query(blocked).getBlockedPaths().getPathsList())
               .map(tree -> tree.getHost() + ":" + tree.getPath().toStringUtf8())
               .containsExactly("host-3:/private");
+        });
+  }
+
+  @Test
+  void theSixthReleaseKeepsItsCacheOfABucket() throws Exception {
+    Query caches = Query.newBuilder().setCachesAfter(0).build();
+    openBoth(
+        StoredState.RELEASE_0_6_0,
+        state -> {
+          assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_6_0);
+          assertThat(state.query(caches).getCaches().getCachesList())
+              .map(one -> one.getRecord().getOrigin() + " " + one.getRecord().getBucket().getUrl())
+              .containsExactly("s3://data/set http://127.0.0.1:9000");
         });
   }
 
