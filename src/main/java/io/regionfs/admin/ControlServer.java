@@ -5,6 +5,7 @@ import io.regionfs.model.Credentials;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.PeerCredentials;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -23,10 +24,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -89,6 +88,7 @@ public final class ControlServer implements AutoCloseable {
   private final ServerSocketChannel channel;
   private final Path socket;
   private final ExecutorService answering;
+  private final AtomicInteger admitted = new AtomicInteger();
   private final Thread accepting;
 
   @MustBeClosed
@@ -120,14 +120,7 @@ public final class ControlServer implements AutoCloseable {
       channel.close();
       throw e;
     }
-    answering =
-        new ThreadPoolExecutor(
-            ANSWERING_THREADS,
-            ANSWERING_THREADS,
-            0,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(limits.waiting),
-            DaemonThreads.named("control-answer"));
+    answering = DaemonThreads.pool(ANSWERING_THREADS, "control-answer");
     accepting = DaemonThreads.create(this::accept, "control");
     accepting.start();
   }
@@ -147,23 +140,28 @@ public final class ControlServer implements AutoCloseable {
   private void admit(SocketChannel client) throws IOException {
     CompletableFuture<Boolean> ended = new CompletableFuture<>();
     try {
+      if (admitted.incrementAndGet() - ANSWERING_THREADS > limits.waiting) {
+        throw new RejectedExecutionException("too many callers wait");
+      }
       List<Handler<?, ?>> handlers = audience.handlersFor(client);
       answering.execute(
           () -> {
             try {
               serve(client, handlers);
             } finally {
+              admitted.decrementAndGet();
               ended.complete(true);
             }
           });
     } catch (IOException | RejectedExecutionException e) {
       LOG.debug("a command's caller is turned away", e);
+      admitted.decrementAndGet();
       client.close();
       return;
     }
     var unused =
-        ended
-            .completeOnTimeout(false, limits.time.toSeconds(), TimeUnit.SECONDS)
+        SystemEnvironment.ofProcess()
+            .completeAfter(ended, limits.time, false)
             .thenRun(() -> hangUp(client));
   }
 

@@ -131,7 +131,7 @@ public final class ReplicaCalls implements AutoCloseable {
       RpcClient client = client(address);
       Request request = request(question);
       CompletableFuture<Answer> answer = new CompletableFuture<>();
-      DaemonThreads.start(
+      DaemonThreads.execute(
           () -> answer.complete(ask(address, client, request)), "ask-" + Addresses.text(address));
       asked.add(answer);
     }

@@ -6,6 +6,7 @@ import io.regionfs.daemon.ServingProcess;
 import io.regionfs.daemon.state.LongWork;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.ServiceNotification;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
@@ -61,6 +62,7 @@ final class DaemonRunner {
     Thread starter = Thread.currentThread();
     Runtime.getRuntime().addShutdownHook(new Thread(() -> daemon.endOnSignal(starter), "end"));
     ServingProcess service = daemon.start(start, inBackground, stateDirectory);
+    SystemEnvironment.keepSpareThreads();
     if (inBackground) {
       BackgroundProcess.ready(service.remark());
     } else {

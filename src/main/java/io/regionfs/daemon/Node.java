@@ -352,7 +352,7 @@ public final class Node implements ServingProcess {
   /** No other host would see what programs write here from then on. */
   @SuppressWarnings("FutureReturnValueIgnored") // the mount reports its own failures
   private void unmountIfReplaced(FuseMount mounted) {
-    core().replacement().thenRun(() -> DaemonThreads.start(mounted::close, "unmount"));
+    core().replacement().thenRun(() -> DaemonThreads.execute(mounted::close, "unmount"));
   }
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all

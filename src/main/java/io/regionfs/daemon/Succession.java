@@ -35,7 +35,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -311,9 +310,9 @@ final class Succession {
   }
 
   private static void after(Duration time, Runnable task) {
-    CompletableFuture.delayedExecutor(
-            time.toMillis(), TimeUnit.MILLISECONDS, work -> DaemonThreads.start(work, "succession"))
-        .execute(task);
+    var unused =
+        SystemEnvironment.ofProcess()
+            .schedule(time, () -> DaemonThreads.execute(task, "succession"));
   }
 
   /** Leaves the reason for the watchdog, which reports it if it gives up. */

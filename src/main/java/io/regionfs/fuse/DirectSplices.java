@@ -5,12 +5,13 @@ import io.regionfs.fuse.protocol.Request;
 import io.regionfs.posix.Inspections;
 import io.regionfs.posix.LibC;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
+import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ExecutorService;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,16 +48,14 @@ final class DirectSplices implements AutoCloseable {
   private static final int THREADS = 4;
 
   private final OwnDescriptors descriptors;
-  private final ScheduledThreadPoolExecutor executor;
+  private final ExecutorService closes = DaemonThreads.pool(THREADS, "fuse-splices");
+  private final Workers drops = new Workers(SystemEnvironment.ofProcess(), "fuse-splices", THREADS);
 
   /** The device number of the mount; 0 if it is not known yet. */
   private volatile long device;
 
   DirectSplices(OwnDescriptors descriptors) {
     this.descriptors = descriptors;
-    executor = new ScheduledThreadPoolExecutor(THREADS, DaemonThreads.named("fuse-splices"));
-    executor.setKeepAliveTime(10, TimeUnit.SECONDS);
-    executor.allowCoreThreadTimeOut(true);
   }
 
   /** Why the kernel reads pages of one open file: for a mapping or for a splice. */
@@ -167,7 +166,7 @@ final class DirectSplices implements AutoCloseable {
   }
 
   private void closeLater(int file) {
-    executor.execute(() -> descriptors.close(file)); // close(2) waits for our answer to FLUSH
+    closes.execute(() -> descriptors.close(file)); // close(2) waits for our answer to FLUSH
   }
 
   private int borrow(int thread, int descriptor) {
@@ -199,7 +198,7 @@ final class DirectSplices implements AutoCloseable {
    * @param drop drops them; may wait for reads of the file
    */
   void dropLater(Runnable drop) {
-    var unused = executor.schedule(() -> drop(drop), LIFE.toMillis(), TimeUnit.MILLISECONDS);
+    drops.schedule(LIFE, () -> drop(drop));
   }
 
   private static void drop(Runnable drop) {
@@ -213,6 +212,6 @@ final class DirectSplices implements AutoCloseable {
   /** Pages that are to be dropped later are still dropped. */
   @Override
   public void close() {
-    executor.shutdown();
+    closes.shutdown();
   }
 }

@@ -78,7 +78,7 @@ public final class FuseMount implements AutoCloseable {
     this.device = connection.device;
     this.disconnect = connection.close;
     this.transport = connection.transport;
-    this.clock = newClock();
+    this.clock = DaemonThreads.timer("fuse-clock");
     int fd = connection.fd;
     int threads = options.maxThreads();
     FuseChannel channel =
@@ -298,15 +298,6 @@ public final class FuseMount implements AutoCloseable {
 
   private static String deviceAt(Path mountPoint) throws IOException {
     return MountTable.now().at(mountPoint).map(MountTable.Mount::device).orElse("");
-  }
-
-  /** Makes an executor with one thread, which ends while there is nothing to do. */
-  private static ScheduledThreadPoolExecutor newClock() {
-    ScheduledThreadPoolExecutor clock =
-        new ScheduledThreadPoolExecutor(1, DaemonThreads.named("fuse-clock"));
-    clock.setKeepAliveTime(10, TimeUnit.SECONDS);
-    clock.allowCoreThreadTimeOut(true);
-    return clock;
   }
 
   /**

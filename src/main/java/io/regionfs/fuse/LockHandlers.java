@@ -17,9 +17,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
@@ -32,31 +30,22 @@ import java.util.function.Supplier;
  */
 final class LockHandlers {
   private static final int MOST_WAITS = 10_000;
-  private static final int KEEP_ALIVE_SECONDS = 2;
-  private static final long STACK_BYTES = 256 * 1024;
 
   private final FileHandlers files;
   private final Interrupts interrupts;
   private final ClosingFiles closing = new ClosingFiles(ClosingFiles.GRACE);
   private final AtomicLong started = new AtomicLong();
-  private final ThreadPoolExecutor waiters =
-      new ThreadPoolExecutor(
-          0,
-          MOST_WAITS,
-          KEEP_ALIVE_SECONDS,
-          TimeUnit.SECONDS,
-          new SynchronousQueue<>(),
-          this::newThread);
+
+  /** Each wait holds one. */
+  private final Semaphore seats = new Semaphore(MOST_WAITS);
+
+  private volatile boolean ending;
 
   /** The caller closes {@code files}. */
   LockHandlers(FileHandlers files, Interrupts interrupts, FileSystem fileSystem) {
     fileSystem.beforeLockRefusals(closing::awaitReleases);
     this.files = files;
     this.interrupts = interrupts;
-  }
-
-  private Thread newThread(Runnable task) {
-    return DaemonThreads.create(task, "fuse-lock-" + started.incrementAndGet(), STACK_BYTES);
   }
 
   /** F_GETLK: answers with a lock that conflicts with the given one, if there is any. */
@@ -146,13 +135,31 @@ final class LockHandlers {
     Reply reply = out.handOver();
     LockWait wait = new LockWait(interrupts, file, wanted, afterGrant, reply);
     interrupts.add(wait);
-    try {
-      waiters.execute(wait);
-    } catch (RejectedExecutionException | OutOfMemoryError e) {
+    if (!tryRun(wait)) {
       interrupts.remove(wait);
       boolean unused = reply.error(Errno.ENOLCK);
       reply.close();
     }
+  }
+
+  private boolean tryRun(LockWait wait) {
+    if (!seats.tryAcquire()) {
+      return false;
+    }
+    Runnable seated =
+        () -> {
+          try {
+            wait.run();
+          } finally {
+            seats.release();
+          }
+        };
+    boolean runs =
+        !ending && DaemonThreads.tryRun(seated, "fuse-lock-" + started.incrementAndGet());
+    if (!runs) {
+      seats.release();
+    }
+    return runs;
   }
 
   private LockRequest wanted(Request in) {
@@ -197,13 +204,17 @@ final class LockHandlers {
    * @return false if a request still waits
    */
   boolean endWaits(Duration patience) {
+    ending = true;
     interrupts.interruptAll();
-    waiters.shutdown();
     try {
-      return waiters.awaitTermination(patience.toNanos(), TimeUnit.NANOSECONDS);
+      boolean ended = seats.tryAcquire(MOST_WAITS, patience.toNanos(), TimeUnit.NANOSECONDS);
+      if (ended) {
+        seats.release(MOST_WAITS);
+      }
+      return ended;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      return waiters.isTerminated();
+      return seats.availablePermits() == MOST_WAITS;
     }
   }
 }

@@ -54,7 +54,7 @@ public final class ActivityReport implements AutoCloseable {
             () -> metadata.ask(null, null).service(),
             FRESH,
             System::nanoTime,
-            task -> DaemonThreads.start(task, "metadata-report"));
+            task -> DaemonThreads.execute(task, "metadata-report"));
   }
 
   /** Asks all living nodes. */

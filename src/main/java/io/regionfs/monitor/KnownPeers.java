@@ -31,7 +31,7 @@ public final class KnownPeers {
     this.impatient = impatient;
     this.listing =
         new RenewedValue<>(
-            this::ask, FRESH, System::nanoTime, task -> DaemonThreads.start(task, "peers"));
+            this::ask, FRESH, System::nanoTime, task -> DaemonThreads.execute(task, "peers"));
   }
 
   private Listing ask() {

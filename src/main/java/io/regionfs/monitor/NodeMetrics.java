@@ -66,7 +66,7 @@ public final class NodeMetrics {
   public void observeHealth(Supplier<ClusterHealth> source) {
     RenewedValue<ClusterHealth> health =
         new RenewedValue<>(
-            source, HEALTH_FRESH, System::nanoTime, task -> DaemonThreads.start(task, "health"));
+            source, HEALTH_FRESH, System::nanoTime, task -> DaemonThreads.execute(task, "health"));
     gauge(
         "trouble",
         "1 if 'regionfs status' shows trouble",

@@ -53,7 +53,7 @@ public final class PageData implements WebPage.Source, AutoCloseable {
             () -> Json.write(report.now(REQUEST)),
             FRESH,
             System::nanoTime,
-            task -> DaemonThreads.start(task, "page-ask"));
+            task -> DaemonThreads.execute(task, "page-ask"));
     Future<?> unused =
         thread.scheduleWithFixedDelay(this::collect, 0, PERIOD.toSeconds(), TimeUnit.SECONDS);
   }

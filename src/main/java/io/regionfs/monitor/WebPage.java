@@ -14,7 +14,6 @@ import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -57,8 +56,7 @@ public final class WebPage implements AutoCloseable {
   private final String hostName;
   private final Map<String, File> files = new HashMap<>();
   private final HttpServer server;
-  private final ExecutorService threads =
-      Executors.newFixedThreadPool(THREADS, DaemonThreads.numbered("page"));
+  private final ExecutorService threads = DaemonThreads.pool(THREADS, "page");
 
   private static final class File {
     private final String type;

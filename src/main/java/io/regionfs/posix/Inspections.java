@@ -7,9 +7,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
@@ -35,14 +32,7 @@ public final class Inspections {
   private static final int MOST_HELPERS = 512;
 
   private final Duration patience;
-  private final Executor helpers =
-      new ThreadPoolExecutor(
-          0,
-          MOST_HELPERS,
-          5,
-          TimeUnit.SECONDS,
-          new SynchronousQueue<>(),
-          DaemonThreads.numbered("inspection"));
+  private final Executor helpers = DaemonThreads.pool(MOST_HELPERS, "inspection");
 
   /** By inspected thread. Another look at it would wait for the same lock. */
   private final Map<Long, CompletableFuture<?>> overdue = new ConcurrentHashMap<>();
@@ -69,12 +59,7 @@ public final class Inspections {
     if (thread == 0 || overdue.containsKey(thread)) {
       return unknown;
     }
-    CompletableFuture<T> result;
-    try {
-      result = CompletableFuture.supplyAsync(look, helpers);
-    } catch (RejectedExecutionException e) {
-      return unknown; // all helpers wait
-    }
+    CompletableFuture<T> result = CompletableFuture.supplyAsync(look, helpers);
     try {
       return result.get(patience.toNanos(), TimeUnit.NANOSECONDS);
     } catch (ExecutionException e) {

@@ -1,17 +1,18 @@
 package io.regionfs.posix;
 
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
+import io.regionfs.threads.ThreadPool;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,13 +24,13 @@ import org.jspecify.annotations.Nullable;
 public final class IsolatedCalls implements AutoCloseable {
   private static final long SYS_CLOSE = Architecture.choose(3, 57);
   private static final int EBADF = 9;
-  private static final long IDLE_SECONDS = 10;
+  private static final int SPARE_THREADS = 4;
 
   /**
    * @param starter keeps the table. Threads inherit it, so this one starts all others.
    * @param descriptors the table's directory in /proc
    */
-  private record Table(ExecutorService starter, ThreadPoolExecutor makers, String descriptors) {}
+  private record Table(ExecutorService starter, ThreadPool makers, String descriptors) {}
 
   private final String name;
 
@@ -56,17 +57,21 @@ public final class IsolatedCalls implements AutoCloseable {
   public void isolate(int kept) {
     ExecutorService starter = Executors.newSingleThreadExecutor(DaemonThreads.named(name));
     String descriptors = CompletableFuture.supplyAsync(() -> leaveTable(kept), starter).join();
-    table =
-        new Table(
-            starter,
-            new ThreadPoolExecutor(
-                0,
-                Integer.MAX_VALUE,
-                IDLE_SECONDS,
-                TimeUnit.SECONDS,
-                new SynchronousQueue<>(),
-                DaemonThreads.numbered(name)),
-            descriptors);
+    ThreadPool pool =
+        new ThreadPool(SystemEnvironment.ofProcess(), name, thread -> startBy(starter, thread));
+    pool.keepSpare(SPARE_THREADS);
+    table = new Table(starter, pool, descriptors);
+  }
+
+  private static void startBy(Executor starter, Thread thread) {
+    try {
+      CompletableFuture.runAsync(thread::start, starter).join();
+    } catch (CompletionException e) {
+      if (e.getCause() instanceof OutOfMemoryError atLimit) {
+        throw atLimit;
+      }
+      throw e;
+    }
   }
 
   private static String leaveTable(int kept) {
@@ -99,12 +104,10 @@ public final class IsolatedCalls implements AutoCloseable {
           callers.remove(maker);
           result.complete(returned);
         };
-    if (!isolated.makers.getQueue().offer(task)) { // no thread is idle
-      try {
-        CompletableFuture.runAsync(() -> isolated.makers.execute(task), isolated.starter).join();
-      } catch (RejectedExecutionException closed) {
-        return -EBADF;
-      }
+    try {
+      isolated.makers.execute(task);
+    } catch (RejectedExecutionException closed) {
+      return -EBADF;
     }
     return result.join();
   }
@@ -135,7 +138,7 @@ public final class IsolatedCalls implements AutoCloseable {
   public void close() {
     Table isolated = table;
     if (isolated != null && !isolated.starter.isShutdown()) {
-      isolated.starter.execute(isolated.makers::shutdown); // after the starts that are waiting
+      isolated.makers.close();
       isolated.starter.shutdown();
     }
   }

@@ -2,8 +2,11 @@ package io.regionfs.posix;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +32,7 @@ public final class ProcessWatch implements AutoCloseable {
   private int event = NO_DESCRIPTOR;
 
   @GuardedBy("this")
-  private @Nullable Thread thread;
+  private @Nullable CompletableFuture<Void> watching;
 
   @GuardedBy("this")
   private final List<Watched> all = new ArrayList<>();
@@ -60,8 +63,8 @@ public final class ProcessWatch implements AutoCloseable {
     }
     synchronized (this) {
       all.add(one);
-      if (thread == null) {
-        thread = DaemonThreads.start(this::run, "process-watch");
+      if (watching == null) {
+        watching = CompletableFuture.runAsync(this::run, DaemonThreads.pool("process-watch"));
         event = Math.max(NO_DESCRIPTOR, C.eventfd(0, EFD_CLOEXEC));
       }
       wake();
@@ -111,7 +114,7 @@ public final class ProcessWatch implements AutoCloseable {
         C.close(event);
       }
       event = NO_DESCRIPTOR;
-      thread = null;
+      watching = null;
     }
     return List.copyOf(all);
   }
@@ -161,16 +164,16 @@ public final class ProcessWatch implements AutoCloseable {
   /** Ends the thread. There are no callbacks after this. */
   @Override
   public void close() {
-    Thread last;
+    CompletableFuture<Void> last;
     synchronized (this) {
       closed = true;
-      last = thread;
+      last = watching;
       wake();
     }
     boolean interrupted = Thread.interrupted();
     try {
       if (last != null) {
-        last.join(JOIN_MILLIS);
+        boolean unused = SystemEnvironment.ofProcess().await(last, Duration.ofMillis(JOIN_MILLIS));
       }
     } catch (InterruptedException e) {
       interrupted = true;

@@ -5,11 +5,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.Lock;
@@ -21,19 +18,13 @@ import java.util.random.RandomGenerator;
 /** The clocks and threads of the operating system. Threads end when they have nothing to do. */
 public final class SystemEnvironment implements Environment {
   private static final long IDLE_SECONDS = 10;
-  private static final Environment OF_PROCESS = new SystemEnvironment();
+  private static final int SPARE_THREADS = 32;
+  private static final SystemEnvironment OF_PROCESS = new SystemEnvironment();
 
   private final RandomGenerator random = new SecureRandom();
   private final ScheduledThreadPoolExecutor timers =
       new ScheduledThreadPoolExecutor(1, DaemonThreads.named("timers"));
-  private final Executor workers =
-      new ThreadPoolExecutor(
-          0,
-          Integer.MAX_VALUE,
-          IDLE_SECONDS,
-          TimeUnit.SECONDS,
-          new SynchronousQueue<>(),
-          DaemonThreads.numbered("worker"));
+  private final ThreadPool workers = new ThreadPool(this, "worker", Thread::start);
 
   private SystemEnvironment() {
     timers.setRemoveOnCancelPolicy(true);
@@ -44,6 +35,17 @@ public final class SystemEnvironment implements Environment {
   /** For the code that puts a process together. All other code is given it. */
   public static Environment ofProcess() {
     return OF_PROCESS;
+  }
+
+  /** For a daemon: starts the threads with which it goes on at the limit of processes. */
+  public static void keepSpareThreads() {
+    OF_PROCESS.timers.allowCoreThreadTimeOut(false);
+    OF_PROCESS.timers.prestartCoreThread();
+    OF_PROCESS.workers.keepSpare(SPARE_THREADS);
+  }
+
+  static ThreadPool threads() {
+    return OF_PROCESS.workers;
   }
 
   @Override

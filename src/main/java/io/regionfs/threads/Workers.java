@@ -62,7 +62,7 @@ public final class Workers implements Executor, AutoCloseable {
     }
     try {
       environment.execute(this::work);
-    } catch (OutOfMemoryError e) { // no thread can be started now
+    } catch (OutOfMemoryError e) { // not even a timer can start, in a process without spare threads
       withdraw(task);
       throw e;
     }
@@ -128,10 +128,21 @@ public final class Workers implements Executor, AutoCloseable {
 
   /** Drops the tasks that have not begun, and interrupts the others. Does not wait. */
   @Override
-  public synchronized void close() {
-    closed = true;
+  public void close() {
+    var unused = abort();
+  }
+
+  /** As {@link #close}. Returns the dropped tasks. */
+  synchronized List<Runnable> abort() {
+    List<Runnable> dropped = List.copyOf(waiting);
     waiting.clear();
+    refuseFurtherTasks();
     working.forEach(Thread::interrupt);
+    return dropped;
+  }
+
+  synchronized void refuseFurtherTasks() {
+    closed = true;
     if (threads == 0) {
       ended.complete(null);
     }

@@ -64,6 +64,20 @@ public final class CpuAffinity {
     }
   }
 
+  /** Pins the calling thread for the time of a task. */
+  void runOn(int cpu, Runnable task) {
+    int thread = LIBC.gettid();
+    long mask = Memory.allocate(MASK_BYTES);
+    try {
+      pin(cpu, thread);
+      task.run();
+    } finally {
+      forget(thread);
+      unpin(thread, mask);
+      Memory.free(mask);
+    }
+  }
+
   /** Called when a pinned thread has ended or is about to end. */
   void forget(int thread) {
     pinned.remove(thread);
@@ -76,8 +90,7 @@ public final class CpuAffinity {
       for (Path entry : threads) {
         int thread = Integer.parseInt(entry.getFileName().toString());
         if (!pinned.contains(thread) && isOnOneCpu(thread, mask)) {
-          Memory.put(mask, all, 0, MASK_BYTES);
-          LIBC.sched_setaffinity(thread, MASK_BYTES, mask);
+          unpin(thread, mask);
         }
       }
     } catch (IOException e) {
@@ -85,6 +98,11 @@ public final class CpuAffinity {
     } finally {
       Memory.free(mask);
     }
+  }
+
+  private void unpin(int thread, long mask) {
+    Memory.put(mask, all, 0, MASK_BYTES);
+    LIBC.sched_setaffinity(thread, MASK_BYTES, mask);
   }
 
   private static boolean isOnOneCpu(int thread, long mask) {

@@ -87,11 +87,10 @@ public final class RingRequestSources implements RequestSources {
 
   /**
    * Makes a request to this queue. Requests that arrived while no source was free are not given to
-   * a new source by themselves, but only after a source has answered a request. The new thread
-   * inherits the CPU of the calling thread, so its request comes to this queue.
+   * a new source by themselves, but only after a source has answered a request.
    */
   private void wake() {
-    DaemonThreads.start(request, "fuse-self-request-" + cpu);
+    DaemonThreads.execute(() -> affinity.runOn(cpu, request), "fuse-self-request-" + cpu);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.regionfs.fuse.transport;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.Request;
@@ -79,9 +80,11 @@ public final class WorkerPool {
   @GuardedBy("this")
   private long started;
 
-  /**
-   * The limit for the number of threads. It is lowered when a thread fails or cannot be started.
-   */
+  /** Whether this pool has used up a spare thread of the process. */
+  @GuardedBy("this")
+  private boolean hasSpare;
+
+  /** The limit for the number of threads. It is lowered when a thread fails. */
   @GuardedBy("this")
   private int cap;
 
@@ -228,7 +231,9 @@ public final class WorkerPool {
 
   private synchronized boolean mayLeave() {
     if ((closing && handler.droppingPages() == 0)
-        || (total.get() - leaving > needed() && idle.get() > 0)) {
+        || (total.get() - leaving > needed()
+            && idle.get() > 0
+            && !(hasSpare && DaemonThreads.areScarce()))) {
       leaving++;
       return true;
     }
@@ -281,9 +286,8 @@ public final class WorkerPool {
     if (idle.get() > 0 || over || (closing && handler.droppingPages() == 0)) {
       return;
     }
-    if (total.get() < cap || total.get() < Math.min(MOST_THREADS, cap + waiting())) {
-      startThread();
-    } else if (!watched) {
+    boolean allowed = total.get() < cap || total.get() < Math.min(MOST_THREADS, cap + waiting());
+    if (!(allowed && startThread()) && !watched) {
       watched = true;
       Future<?> unused =
           clock.schedule(this::growLater, Interrupts.GRACE.toMillis(), TimeUnit.MILLISECONDS);
@@ -303,21 +307,27 @@ public final class WorkerPool {
     grow();
   }
 
+  /** At the limit of processes it takes a spare thread, but only if all others are waiting. */
+  @CanIgnoreReturnValue
   @GuardedBy("this")
-  private void startThread() {
+  private boolean startThread() {
     Worker worker = new Worker(this, sources);
     Thread thread = DaemonThreads.create(worker, name + "-" + ++started);
-    threads.add(thread);
-    total.incrementAndGet();
+    int others = total.getAndIncrement();
     idle.incrementAndGet();
     try {
-      thread.start();
+      if (DaemonThreads.tryStart(thread)) {
+        return threads.add(thread);
+      }
+      if (waiting() >= others) {
+        hasSpare = true;
+        return threads.add(DaemonThreads.start(worker, thread.getName()));
+      }
     } catch (OutOfMemoryError e) {
-      threads.remove(thread);
-      total.decrementAndGet();
-      idle.decrementAndGet();
-      cap = Math.max(1, total.get());
-      LOG.warn("No further FUSE thread can be started; {} go on", total, e);
+      LOG.debug("No spare thread is left for {}", name, e);
     }
+    total.decrementAndGet();
+    idle.decrementAndGet();
+    return false;
   }
 }

@@ -21,7 +21,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -58,8 +57,7 @@ final class EngineServer implements AutoCloseable {
     EngineRpcFactory.guard(server, endpoint, secret, encryption);
     AtomicBoolean closed = new AtomicBoolean();
     closeLateConnections(server, closed);
-    ExecutorService threads =
-        Executors.newFixedThreadPool(THREADS, DaemonThreads.numbered("raft-server"));
+    ExecutorService threads = DaemonThreads.pool(THREADS, "raft-server");
     AppendEntriesRequestProcessor appendEntries = new AppendEntriesRequestProcessor(threads);
     server.registerConnectionClosedEventListener(appendEntries);
     server.registerProcessor(appendEntries);

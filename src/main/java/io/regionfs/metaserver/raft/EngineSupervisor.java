@@ -44,10 +44,9 @@ final class EngineSupervisor implements LogStateMachine.Events {
   private final Appender appender;
   private final ReadBarriers barriers;
   private final DiskSpace space;
-  private final ExecutorService workers =
-      Executors.newCachedThreadPool(task -> named(task, "work"));
+  private final ExecutorService workers = DaemonThreads.pool("raft-work");
   private final ScheduledExecutorService watch =
-      Executors.newSingleThreadScheduledExecutor(task -> named(task, "watch"));
+      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("raft-watch"));
   private final Snapshots snapshots;
 
   private volatile @Nullable SnapshotSchedule schedule;
@@ -86,11 +85,6 @@ final class EngineSupervisor implements LogStateMachine.Events {
     this.barriers = barriers;
     this.space = new DiskSpace(options.directory(), options.minFreeBytes(), freeBytes);
     this.snapshots = new Snapshots(replica, space, workers);
-  }
-
-  private static Thread named(Runnable task, String name) {
-    Thread thread = DaemonThreads.create(task, "raft-" + name);
-    return thread;
   }
 
   /** Opens the first engine and starts the watching thread. */

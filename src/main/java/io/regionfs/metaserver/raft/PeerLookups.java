@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -32,8 +31,7 @@ final class PeerLookups implements AutoCloseable {
   private final NameServer names;
   private final Consumer<Endpoint> onOutdated;
   private final Map<Endpoint, Supplier<Optional<Endpoint>>> peers = new ConcurrentHashMap<>();
-  private final ExecutorService threads =
-      Executors.newCachedThreadPool(DaemonThreads.numbered("raft-lookup"));
+  private final ExecutorService threads = DaemonThreads.pool("raft-lookup");
 
   interface NameServer {
     /** Returns at least one address. May wait. */

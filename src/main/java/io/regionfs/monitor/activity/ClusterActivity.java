@@ -23,7 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
@@ -40,7 +40,7 @@ public final class ClusterActivity implements AutoCloseable {
 
   private final RpcTransport transport;
   private final Map<NodeId, RpcHandler> local;
-  private final ThreadPoolExecutor threads;
+  private final ExecutorService threads;
 
   @GuardedBy("this")
   private final Map<NodeId, Peer> peers = new HashMap<>();

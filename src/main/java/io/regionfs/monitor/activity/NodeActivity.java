@@ -30,7 +30,6 @@ import io.regionfs.threads.DaemonThreads;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -60,8 +59,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   private final Supplier<Map<Long, CacheCounts>> origins;
   private final Supplier<String> trouble;
   private final ActivityLog log;
-  private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("activity"));
+  private final ScheduledExecutorService thread = DaemonThreads.timer("activity");
 
   /** Only the thread uses these two. */
   private int second;

@@ -15,11 +15,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -42,7 +39,7 @@ public final class DarpcTransport implements RpcTransport {
   private final Set<DarpcClient> clients = ConcurrentHashMap.newKeySet();
   private final Set<DarpcServer> servers = ConcurrentHashMap.newKeySet();
   private final Set<ClientConnection> connections = ConcurrentHashMap.newKeySet();
-  private final ThreadPoolExecutor workers;
+  private final ExecutorService workers;
   private final ScheduledExecutorService watcher;
   private final Object lock = new Object();
   private volatile @Nullable ClusterMember member;
@@ -67,21 +64,10 @@ public final class DarpcTransport implements RpcTransport {
     this.source = source;
     this.secret = secret;
     tickMillis = options.silence().toMillis() / TICKS_OF_SILENCE;
-    workers =
-        new ThreadPoolExecutor(
-            0,
-            Integer.MAX_VALUE,
-            1,
-            TimeUnit.SECONDS,
-            new SynchronousQueue<>(),
-            daemons("rpc-worker"));
-    watcher = Executors.newSingleThreadScheduledExecutor(daemons("rpc-watcher"));
+    workers = DaemonThreads.pool("rpc-worker");
+    watcher = DaemonThreads.timer("rpc-watcher");
     var unused =
         watcher.scheduleAtFixedRate(this::tick, tickMillis, tickMillis, TimeUnit.MILLISECONDS);
-  }
-
-  private static ThreadFactory daemons(String name) {
-    return DaemonThreads.numbered(name);
   }
 
   DarpcOptions options() {

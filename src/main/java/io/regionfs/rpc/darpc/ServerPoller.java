@@ -36,8 +36,12 @@ final class ServerPoller implements AutoCloseable {
 
   ServerPoller(IbvContext device, DarpcOptions options, String name) throws IOException {
     queue = new RpcCompletionQueue(device, options.sharing() * options.completions());
-    thread = DaemonThreads.create(this::run, name);
-    thread.start();
+    try {
+      thread = DaemonThreads.start(this::run, name);
+    } catch (OutOfMemoryError e) {
+      queue.close();
+      throw new IOException("no thread can start", e);
+    }
   }
 
   RpcCompletionQueue queue() {

@@ -8,7 +8,6 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -32,8 +31,7 @@ final class Connector implements AutoCloseable {
 
   private static final Duration CLOSE = Duration.ofSeconds(5);
 
-  private final ExecutorService threads =
-      Executors.newCachedThreadPool(DaemonThreads.named("fabric-connect"));
+  private final ExecutorService threads = DaemonThreads.pool("fabric-connect");
 
   /** Makes a connection. */
   interface Maker {

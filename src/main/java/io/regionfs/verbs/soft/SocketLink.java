@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
 final class SocketLink {
   private static final Logger LOG = LoggerFactory.getLogger(SocketLink.class);
   private static final LibC C = LibC.INSTANCE;
-  private static final int STACK_BYTES = 512 << 10;
+  private static final int NO_THREAD = 11; // EAGAIN, as from pthread_create(3)
   private static final int ECONNRESET = 104;
   private static final int ETIMEDOUT = 110;
 
@@ -100,8 +100,17 @@ final class SocketLink {
   }
 
   private void start(Beginning beginning) {
-    DaemonThreads.create(() -> run(beginning), "soft-verbs-qp-" + pair.number(), STACK_BYTES)
-        .start();
+    String name = "soft-verbs-qp-" + pair.number();
+    if (!DaemonThreads.tryRun(() -> run(beginning), name)) {
+      DaemonThreads.execute(() -> run(this::giveUp), name);
+    }
+  }
+
+  private boolean giveUp() {
+    if (active) {
+      pair.connectFailed(NO_THREAD);
+    }
+    return false;
   }
 
   int descriptor() {

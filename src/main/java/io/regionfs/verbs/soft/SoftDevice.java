@@ -12,8 +12,6 @@ import java.io.IOException;
 import java.nio.ByteOrder;
 import java.util.Objects;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -47,12 +45,7 @@ public class SoftDevice {
     if (ByteOrder.nativeOrder() != ByteOrder.LITTLE_ENDIAN) {
       throw new IllegalStateException("soft verbs run on little-endian machines only");
     }
-    ScheduledThreadPoolExecutor executor =
-        new ScheduledThreadPoolExecutor(1, DaemonThreads.named("soft-verbs-timer"));
-    executor.setRemoveOnCancelPolicy(true);
-    executor.setKeepAliveTime(10, TimeUnit.SECONDS);
-    executor.allowCoreThreadTimeOut(true);
-    timer = executor;
+    timer = DaemonThreads.timer("soft-verbs-timer");
   }
 
   /**
