@@ -103,11 +103,17 @@ need_packages() {
   [ "${#wanted[@]}" -eq 0 ] || apt_install "${wanted[@]}"
 }
 
+# is_current FILE: whether it is newer than the sources. Python leaves its caches among the tests' resources.
+is_current() {
+  [ -e "$1" ] && [ -z "$(find "$top/src" "$top/pom.xml" -newer "$1" ! -name '*.pyc' \( -type f -o ! -path '*/src/test/resources*' \) -print -quit)" ]
+}
+
 # compile_tests CLASS: compiles the tests unless this class of them, a path without its suffix, is newer than the sources.
 # Also writes their class path.
 compile_tests() {
   local class=$top/target/test-classes/$1.class path=$top/target/test.classpath log
-  if [ -e "$class" ] && [ "$path" -nt "$top/pom.xml" ] && [ -z "$(find "$top/src" "$top/pom.xml" -newer "$class" -print -quit)" ]; then return 0; fi
+  ! is_current "$top/target/test-classes/built-package" || return 0
+  if is_current "$class" && [ "$path" -nt "$top/pom.xml" ]; then return 0; fi
   say "compiling the tests"
   log=$(mktemp)
   if ! (cd "$top" && mvn -B -q -ntp -Dspotless.check.skip=true -Djacoco.skip=true test-compile dependency:build-classpath) \

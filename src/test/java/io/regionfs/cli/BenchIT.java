@@ -7,10 +7,12 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.assertj.core.api.InstanceOfAssertFactories;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** On any filesystem: what is measured, and that nothing stays. */
+@Tag("full")
 class BenchIT {
   private final Shell shell = new Shell(Map.of());
 

@@ -9,10 +9,12 @@ import java.io.BufferedReader;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** With all that this kernel offers to a user. */
+@Tag("full")
 class BorrowedMemoryIT extends BorrowedMemoryCases {
   private static final String LIBRARY_BORROWER =
       """

@@ -7,10 +7,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What samples of shards cost through the kernel, if the shards exceed the reader's memory. */
+@Tag("full")
 class CacheTrafficIT extends SharedCluster {
   private static final int SHARDS = 6;
   private static final int SHARD_BYTES = 6 << 20;

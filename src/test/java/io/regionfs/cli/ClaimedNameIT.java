@@ -6,10 +6,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A host that joins under the name of a living one gets neither its place nor its files. */
 @SuppressWarnings("try") // the fixture may be interrupted
+@Tag("full")
 class ClaimedNameIT {
   @Test
   void theNameOfALivingHostIsTaken() throws Exception {

@@ -26,9 +26,11 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The commands against real mounts, as a user types them. */
+@Tag("full")
 class CliIT {
   private static final int SIGTERM = 15;
 

@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Second processes with the state directory of a node or a replica that runs. */
+@Tag("full")
 class ClonedStateIT {
   private static final String OTHER_ADDRESS = "10.78.0.1:7480";
 

@@ -17,10 +17,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What -o coherent= promises for mappings, on three hosts that have notify. */
+@Tag("full")
 class CoherentOptionIT extends SharedCluster {
   private static final int CHANGES = 30;
   private static final int PAGES = 4 * 4096;

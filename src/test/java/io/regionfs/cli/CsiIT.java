@@ -40,6 +40,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import pluginregistration.InfoRequest;
 import pluginregistration.PluginInfo;
@@ -47,6 +48,7 @@ import pluginregistration.RegistrationGrpc;
 
 /** The driver's contract over its socket, and the two supervisors of a mount. */
 @SuppressWarnings("NullAway.Init") // set before the first test
+@Tag("full")
 class CsiIT extends SharedCluster {
   private static final long MIB = 1 << 20;
   private final Map<String, Process> pods = new HashMap<>();

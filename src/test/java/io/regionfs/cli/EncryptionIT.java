@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Hosts that encrypt what they send to each other. */
 @SuppressWarnings("try") // closing may be interrupted
+@Tag("full")
 class EncryptionIT {
   private static final int BYTES = 5 << 20;
 

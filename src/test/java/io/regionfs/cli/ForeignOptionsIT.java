@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.regionfs.posix.Processes;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Mounts with what people know from tmpfs, NFS and hugetlbfs. */
+@Tag("full")
 class ForeignOptionsIT {
   private final ClusterFixture mounts = new ClusterFixture();
 

@@ -12,11 +12,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /** The examples of the help texts work as they are printed, on hosts that are namespaces. */
 @SuppressWarnings("try") // an interrupt while the hosts are removed ends the test
+@Tag("full")
 class HelpExamplesIT {
   private static final Path SESSION =
       Shell.TOP.resolve("src/test/resources/io/regionfs/help-examples.txt");

@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** What the other hosts say when a host is away, and when it is back without its memory. */
 @Timeout(240)
+@Tag("full")
 class HurtFilesIT {
   private static Map<String, Long> hurt(long degraded, long away, long lost) {
     return Map.of("degraded", degraded, "away", away, "lost", lost);

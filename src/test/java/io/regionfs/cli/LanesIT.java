@@ -16,10 +16,12 @@ import java.util.Random;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Real hosts with two links each. With RDMA, each link has a device of its own. */
 @SuppressWarnings("try") // closing may be interrupted
+@Tag("full")
 class LanesIT {
   private static final int BLOCK = 1 << 20;
   private static final int BLOCKS = 8;

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -20,6 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * while, so each test makes its array on another host.
  */
 @Timeout(120)
+@Tag("full")
 class LargeArraysIT extends SharedCluster {
   /** With "seek", it makes the system calls of numpy.memmap(mode="w+"). */
   private static final String FILL =

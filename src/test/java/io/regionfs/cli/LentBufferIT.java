@@ -19,12 +19,14 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A program makes a file of its own memory, and a mount uses it. */
 @Timeout(value = 5, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @SuppressWarnings({"try", "MustBeClosedChecker"}) // the fixture may be interrupted
+@Tag("full")
 class LentBufferIT {
   private static final int SIZE = 3_000_000 / 8 * 8;
 

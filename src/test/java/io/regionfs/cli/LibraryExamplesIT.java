@@ -10,9 +10,11 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The programs of docs/examples/library, as their README has them run. */
+@Tag("full")
 class LibraryExamplesIT extends CommonCluster {
   private static final Path EXAMPLES = Shell.TOP.resolve("docs/examples/library");
   private static final String CLUSTER = "regionfs://" + ClusterFixture.METADATA;

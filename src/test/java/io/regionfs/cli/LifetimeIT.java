@@ -15,9 +15,11 @@ import java.nio.file.Path;
 import java.nio.file.attribute.UserDefinedFileAttributeView;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Regions that live as long as the process that exports them, on two hosts. */
+@Tag("full")
 class LifetimeIT extends SharedCluster {
   /** A region goes within the lease of its home (10 s) and a margin. */
   private static final Duration LEASE = Duration.ofSeconds(10);

@@ -6,10 +6,12 @@ import io.regionfs.posix.ShellWords;
 import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Reboots the hosts of clusters of {@code up}, and brings them back with the printed commands. */
 @SuppressWarnings("try") // the fixture may be interrupted
+@Tag("full")
 class MaintenanceIT {
   private static Shell.Result asGuest(SshHosts hosts, String host, String script)
       throws IOException, InterruptedException {

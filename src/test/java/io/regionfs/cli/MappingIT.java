@@ -9,9 +9,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What programs see whose mappings cannot be served: errors, once, and never a hang. */
+@Tag("full")
 class MappingIT extends SharedCluster {
   private static final int SIGBUS = 7;
   private static final int MIB = 1 << 20;

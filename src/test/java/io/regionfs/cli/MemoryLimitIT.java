@@ -8,12 +8,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Programs whose files and mappings are larger than the memory they get. With nopassthrough: else
  * the pages of a file at home are those of the lent memory, and count as the program's own.
  */
+@Tag("full")
 class MemoryLimitIT extends SharedCluster {
   private static final long LIMIT = 32 << 20;
   private static final int LARGE = 64 << 20;

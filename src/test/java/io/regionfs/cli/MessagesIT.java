@@ -12,9 +12,11 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What the commands tell people is true, and what they advise works and harms nobody. */
+@Tag("full")
 class MessagesIT {
   /** Nobody listens there. */
   private static final String SILENT = "127.0.0.1:17998";

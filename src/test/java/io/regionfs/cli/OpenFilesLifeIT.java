@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.Test;
  *
  * <p>-Dregionfs.life.steps=N how many, -Dregionfs.seed=N which.
  */
+@Tag("full")
 class OpenFilesLifeIT {
   private static final int PAGE = 4096;
   private static final int MAPPED_BYTES = 8 * PAGE;

@@ -7,9 +7,11 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Host 2 reads files of host 1. */
+@Tag("full")
 class OpensUnderLeasesIT extends SharedCluster {
   private static final int OPENS = 300;
 

@@ -11,9 +11,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.UserDefinedFileAttributeView;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Where new files have their home, on two hosts that lend 512 MiB each. */
+@Tag("full")
 class PlacementIT extends SharedCluster {
   private static final String HOME = "regionfs.home";
   private static final int MIB = 1 << 20;

@@ -10,11 +10,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.jar.JarFile;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 
 /** A Maven project elsewhere uses the library, as docs/library.md says. */
+@Tag("full")
 class PublishedLibraryIT extends CommonCluster {
   private static final Path LIBRARY = Shell.TOP.resolve("target/library");
 

@@ -18,10 +18,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Caches in front of rclone, and of the kernel's NFS server in the guest of scripts/rdma-vm. */
 @SuppressWarnings({"NullAway.Init", "try"}) // set before each test
+@Tag("full")
 class RealOriginsIT {
   private static final int MIB = 1 << 20;
 

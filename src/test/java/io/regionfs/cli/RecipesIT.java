@@ -11,10 +11,12 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The recipes of docs/recipes.md work as they are printed. */
+@Tag("full")
 class RecipesIT extends SharedCluster {
   private static final List<String> HOSTS = List.of("alpha", "beta", "gamma");
   private static final String ON_HOST = "# on ";

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Programs end a lock by close(2), and take the next before the kernel has reported that. */
+@Tag("full")
 class ReopenedLocksIT extends SharedCluster {
   private static final String COUNT =
       """

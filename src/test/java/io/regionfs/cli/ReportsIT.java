@@ -16,12 +16,14 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
 /** The commands that report agree with each other. Two hosts with a secret share one small tree. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @SuppressWarnings("NullAway.Init") // mount() sets the fields
+@Tag("full")
 class ReportsIT {
   private ClusterFixture mounts;
   private Path one;

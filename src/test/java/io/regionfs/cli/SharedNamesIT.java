@@ -10,6 +10,7 @@ import io.regionfs.testing.Seeds;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.Timeout;
  * {@code shared_names.py}, because Java looks at a path before it changes it, which hides faults.
  */
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("full")
 class SharedNamesIT extends CommonCluster {
   private static final Path PROGRAM = Shell.TOP.resolve("src/test/resources/shared_names.py");
 

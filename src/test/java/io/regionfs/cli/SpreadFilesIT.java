@@ -22,12 +22,14 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Programs without a mount use files whose bytes are on two hosts. */
 @Timeout(value = 5, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @SuppressWarnings({"try", "NullAway.Init"}) // the fixture may be interrupted; set by JUnit
+@Tag("full")
 class SpreadFilesIT {
   private static final int SIZE = 3_000_000;
 

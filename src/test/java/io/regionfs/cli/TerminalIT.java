@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The program itself tells a terminal from a pipe. */
+@Tag("full")
 class TerminalIT {
   private static final String IN_A_TERMINAL = "import pty, sys; pty.spawn(sys.argv[1:])";
 

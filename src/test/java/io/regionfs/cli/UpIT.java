@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** {@code up}, {@code down} and {@code run} on hosts that know nothing but ssh, or Slurm. */
 @SuppressWarnings("try") // the fixture may be interrupted
+@Tag("full")
 class UpIT {
   private static final String TREE =
       """

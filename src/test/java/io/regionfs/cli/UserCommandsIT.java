@@ -19,10 +19,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** An ordinary user runs commands on root's mount. */
 @SuppressWarnings("try") // the fixture may be interrupted
+@Tag("full")
 class UserCommandsIT {
   /** The user is 1000, also in the group 2000. No name with "secret" may be shown. */
   private static final String TREE =

@@ -8,11 +8,13 @@ import io.regionfs.posix.HostFeatures;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Programs of {@code shared_names.py} in a user's mounts, whose nodes may not trace them. */
 @Timeout(value = 5, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("full")
 class UserNamesIT extends SharedCluster {
   private static final int SEED = 1;
 

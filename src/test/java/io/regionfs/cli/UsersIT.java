@@ -7,6 +7,7 @@ import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.Test;
  * result is that of tmpfs.
  */
 @SuppressWarnings("try") // the fixture may be interrupted
+@Tag("full")
 class UsersIT {
   /** Users in groups, with capabilities and in a user namespace of their own. */
   private static final String WORK =

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -30,6 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A region keeps its copies while its home changes. A fourth host uses it. */
 @SuppressWarnings({"MustBeClosedChecker", "NullAway.Init"}) // by make() and close()
+@Tag("slow")
 class HomeChangeTest {
   private static final List<NodeId> HOSTS = List.of(ONE, TWO, THREE);
   private static final int MOST_BYTES = 3 << 20;

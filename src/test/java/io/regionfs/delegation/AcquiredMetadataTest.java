@@ -18,9 +18,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The contract of metadata, in a directory that existed before one of the nodes got it. */
+@Tag("slow")
 class AcquiredMetadataTest extends MetadataContract {
   @SuppressWarnings("NullAway.Init") // set by JUnit
   @TempDir

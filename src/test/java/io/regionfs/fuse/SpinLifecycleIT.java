@@ -1,8 +1,10 @@
 package io.regionfs.fuse;
 
 import io.regionfs.fuse.transport.Transport;
+import org.junit.jupiter.api.Tag;
 
 /** The tests of {@link FuseLifecycleIT} where a thread polls for requests. */
+@Tag("full")
 class SpinLifecycleIT extends FuseLifecycleIT {
   @Override
   FuseOptions options() {

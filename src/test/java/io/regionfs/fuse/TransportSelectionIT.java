@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.fuse.transport.Transport;
 import java.io.IOException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** What {@code auto} chooses, with all transports possible. */
 @ExtendWith(UringSwitch.class)
+@Tag("full")
 class TransportSelectionIT extends FuseMountFixture {
   @Override
   FuseOptions options() {

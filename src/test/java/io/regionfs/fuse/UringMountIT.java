@@ -3,11 +3,13 @@ package io.regionfs.fuse;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.fuse.transport.Transport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The tests of {@link FuseMountIT} where requests come over io_uring. */
 @ExtendWith(UringSwitch.class)
+@Tag("full")
 class UringMountIT extends FuseMountIT {
   @Override
   FuseOptions options() {

@@ -8,8 +8,10 @@ import io.regionfs.rpc.darpc.PlainTransports;
 import io.regionfs.verbs.soft.SoftDevice;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 
 /** The contract of metadata over DaRPC on soft verbs. */
+@Tag("slow")
 class DarpcMetadataTest extends MetadataContract {
   private final SoftDevice device = SoftDevice.install(SoftDeviceOptions.defaults());
 

@@ -12,9 +12,11 @@ import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Compares what the service refuses with what the kernel refuses on tmpfs. */
+@Tag("full")
 class CallersIT {
   private static final int SCENARIOS = 3000;
 

@@ -11,9 +11,11 @@ import java.util.EnumSet;
 import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Compares the rules with the kernel's own, on tmpfs. */
+@Tag("full")
 class PermissionRulesIT {
   private static final int SCENARIOS = 6000;
 

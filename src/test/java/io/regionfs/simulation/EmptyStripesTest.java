@@ -9,7 +9,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.time.Duration;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -38,7 +37,6 @@ class EmptyStripesTest extends WorstMoments {
 
   @ParameterizedTest
   @MethodSource("losses")
-  @Tag("slow")
   void theFileIsWritableSoonAfterTheHostIsBack(
       int part, int atCall, int awaySeconds, boolean insists) {
     cluster.addAll(2, AMPLE_BYTES);

@@ -8,7 +8,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.testing.Rounds;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -31,7 +30,7 @@ class GrowthFaultsTest extends WorstMoments {
     return Stream.of(1, 2)
         .flatMap(
             copies ->
-                IntStream.rangeClosed(1, Rounds.of(1, 8, 8))
+                IntStream.rangeClosed(1, 8)
                     .boxed()
                     .flatMap(
                         call ->
@@ -69,7 +68,7 @@ class GrowthFaultsTest extends WorstMoments {
   }
 
   static IntStream calls() {
-    return IntStream.rangeClosed(1, Rounds.of(2, 30, 30));
+    return IntStream.rangeClosed(1, 30);
   }
 
   @ParameterizedTest

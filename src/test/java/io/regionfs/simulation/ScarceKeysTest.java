@@ -15,7 +15,6 @@ import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -81,7 +80,6 @@ class ScarceKeysTest extends WorstMoments {
 
   @ParameterizedTest
   @MethodSource("shortages")
-  @Tag("slow")
   void noConnectionEnds(Keys keys) {
     begin(keys);
     openFiles();

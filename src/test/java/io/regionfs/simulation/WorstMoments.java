@@ -11,8 +11,10 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 
 /** For orders of events that seeds have found. A seed tells another story when the code changes. */
+@Tag("slow")
 abstract class WorstMoments {
   static final long AMPLE_BYTES = 64 << 20;
   static final Name NAME = Name.of("file");

@@ -28,10 +28,12 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A damaged directory is refused, or gives what was there at some time; never anything else. */
+@Tag("slow")
 class DamagedLogTest {
   private static final int TRIALS = Rounds.of(12, 120);
   private static final int COMMANDS = 60;

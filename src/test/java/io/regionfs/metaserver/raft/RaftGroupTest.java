@@ -30,6 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Replicas that come and go, and the room they need. */
+@Tag("slow")
 class RaftGroupTest {
   private Path directory;
   private ReplicaCluster cluster;
@@ -104,7 +105,6 @@ class RaftGroupTest {
   }
 
   @Test
-  @Tag("slow")
   void aReplicaThatFellBehindGetsASnapshot() throws Exception {
     cluster = ReplicaCluster.start(3, directory);
     cluster.run(createFile(0));
@@ -177,7 +177,6 @@ class RaftGroupTest {
 
   /** A first connection that takes long looks like this to the leader. */
   @Test
-  @Tag("slow")
   void aReplicaThatAnswersLateIsAddedAllTheSame() throws Exception {
     cluster = ReplicaCluster.start(1, directory);
     cluster.run(createFile(1));
@@ -217,7 +216,6 @@ class RaftGroupTest {
   }
 
   @Test
-  @Tag("slow")
   void anotherClusterIsRefused() throws Exception {
     cluster = ReplicaCluster.start(1, directory);
     cluster.run(createFile(1));

@@ -27,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Replicas that exchange their log only with those that know the cluster's secret. */
 @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("slow")
 class SecretGroupTest {
   private static ClusterSecret in(Path file) {
     try {
@@ -57,7 +58,6 @@ class SecretGroupTest {
   }
 
   @Test
-  @Tag("slow")
   void aReplicaWithoutTheSecretGetsNothing(@TempDir Path directory) throws Exception {
     ClusterSecret secret = Secrets.fresh();
     try (ReplicaCluster cluster =
@@ -86,7 +86,6 @@ class SecretGroupTest {
   }
 
   @Test
-  @Tag("slow")
   void aConnectionThatProvesNothingEnds() throws Exception {
     InetSocketAddress address = ReplicaCluster.freeAddress();
     Endpoint endpoint = new Endpoint(address.getAddress().getHostAddress(), address.getPort());

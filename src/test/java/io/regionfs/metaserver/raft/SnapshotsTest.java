@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("slow")
 class SnapshotsTest {
   private static final long MIB = 1 << 20;
 
@@ -36,7 +37,6 @@ class SnapshotsTest {
   }
 
   @Test
-  @Tag("slow")
   void theSizeOfTheStateBoundsTheLog(@TempDir Path directory) throws Exception {
     try (ReplicaCluster cluster = single(directory)) {
       for (int batch = 0; batch < 10; batch++) {

@@ -25,9 +25,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The contract over DaRPC on soft verbs, between hosts that know the cluster's secret. */
+@Tag("slow")
 class DarpcSecretTest extends RpcContract {
   private static final int SILENT = 4000;
 

@@ -6,8 +6,10 @@ import io.regionfs.rpc.RpcTransport;
 import io.regionfs.verbs.soft.SeatedDevice;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 
 /** The contract over DaRPC on a software device that encrypts. */
+@Tag("slow")
 class EncryptedDarpcTest extends RpcContract {
   private final SeatedDevice device;
 

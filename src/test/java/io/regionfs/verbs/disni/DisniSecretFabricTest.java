@@ -16,9 +16,11 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The fabric over the software device, between hosts that know the cluster's secret. */
+@Tag("slow")
 class DisniSecretFabricTest extends FabricContract {
   private static final Duration LONG = Duration.ofSeconds(30);
 

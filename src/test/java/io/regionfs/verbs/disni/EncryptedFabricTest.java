@@ -26,9 +26,11 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The fabric over a software device that encrypts. */
+@Tag("slow")
 class EncryptedFabricTest extends FabricContract {
   private static final Duration LONG = Duration.ofSeconds(30);
   private static final String MARKER = "these words must not be seen on their way";

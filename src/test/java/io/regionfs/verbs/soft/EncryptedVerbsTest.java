@@ -7,7 +7,9 @@ import io.regionfs.verbs.VerbsContract;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import org.junit.jupiter.api.Tag;
 
+@Tag("slow")
 class EncryptedVerbsTest extends VerbsContract {
   @Override
   protected RdmaCm cm() throws IOException {

@@ -7,10 +7,12 @@ import io.regionfs.verbs.VerbsPeer;
 import java.io.IOException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The software device when it demands what iWARP cards demand. */
 @SuppressWarnings({"MustBeClosedChecker", "NullAway.Init"}) // closed after all tests
+@Tag("slow")
 class SoftIwarpVerbsTest extends SoftVerbsTest {
   private static SeatedDevice device;
 
