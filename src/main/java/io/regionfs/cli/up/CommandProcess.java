@@ -12,6 +12,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
 
@@ -35,26 +37,28 @@ final class CommandProcess {
   private static final Map<String, Integer> FORWARDED = Map.of("USR1", 10, "USR2", 12);
 
   private final Reporter reporter;
-  private final Runnable onWarning;
+  private final JobEnd jobEnd;
+  private final Duration grace;
   private volatile @Nullable Process running;
 
   /**
    * From now on SIGUSR1 and SIGUSR2 are for the command, and do nothing while there is none.
    *
-   * @param onWarning is run for each of them too
+   * @param grace the command's time between a SIGTERM of this process and its SIGKILL
    */
-  CommandProcess(Reporter reporter, Runnable onWarning) {
-    this.onWarning = onWarning;
+  CommandProcess(Reporter reporter, JobEnd jobEnd, Duration grace) {
+    this.jobEnd = jobEnd;
+    this.grace = grace;
     this.reporter = reporter;
     FORWARDED.forEach((name, number) -> Signals.register(name, () -> forward(number)));
   }
 
   private void forward(int signal) {
+    jobEnd.onWarning();
     Process process = running;
     if (process != null && process.isAlive()) {
       LibC.INSTANCE.kill((int) process.pid(), signal);
     }
-    onWarning.run();
   }
 
   /**
@@ -68,7 +72,9 @@ final class CommandProcess {
     Process shell = watchdog();
     OutputStream watchdog = shell.getOutputStream();
     try (CommandTree tree = new CommandTree()) {
-      var known = new AgentCall.Watchdog(shell.pid(), Processes.startOf(shell.pid()));
+      var known =
+          new AgentCall.Watchdog(
+              shell.pid(), Processes.startOf(shell.pid()), jobEnd.mountTime().toMillis());
       var unused = agents.each("starting the command", hosts, AgentCall.OUTLAST, host -> known);
       Process process = tree.start(builder(command, variables));
       running = process;
@@ -81,15 +87,43 @@ final class CommandProcess {
         running = null; // a signal: the command ends now
       }
       try {
-        CommandTree.end(tree::roots);
+        end(tree);
       } catch (InterruptedException e) {
-        CommandTree.end(tree::roots); // there is only one interrupt, and it asks for just this
+        end(tree); // there is only one interrupt, and it asks for just this
       }
       tell(watchdog, "done");
       return process.onExit().join().exitValue();
     } finally {
       dismiss(watchdog);
     }
+  }
+
+  private void end(CommandTree tree) throws InterruptedException {
+    Supplier<List<ProcessHandle>> all = CommandTree.withDescendants(tree::roots);
+    Supplier<List<ProcessHandle>> awaited = () -> jobEnd.isCommandOverdue() ? List.of() : all.get();
+    List<ProcessHandle> spared = List.of();
+    // At the end of the job, Slurm has signalled all processes of its steps.
+    if (!jobEnd.hasBegun() || !Launcher.isInStep()) {
+      spared = CommandSteps.warn(all.get(), reporter::say);
+      all.get().stream().filter(Predicate.not(spared::contains)).forEach(ProcessHandle::destroy);
+      CommandTree.await(awaited, grace);
+    }
+    if (jobEnd.hasBegun()) {
+      CommandTree.await(awaited, jobEnd.mountTime());
+    }
+    if (all.get().isEmpty()) {
+      return;
+    }
+    reporter.say(
+        jobEnd.hasBegun()
+            ? "killing the command, because Slurm's KillWait is running out"
+            : "killing the command, which has not ended within %d s of SIGTERM: --grace gives it more time"
+                .formatted(grace.toSeconds()));
+    if (!spared.isEmpty()) {
+      spared.forEach(ProcessHandle::destroy); // srun kills its tasks, and waits for them
+      CommandTree.await(awaited, CommandTree.GRACE);
+    }
+    CommandTree.kill(all);
   }
 
   /** An agent waits for its end. Unless it was told "done", it ends the command first. */

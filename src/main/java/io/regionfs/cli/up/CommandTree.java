@@ -22,8 +22,8 @@ import java.util.stream.Collectors;
  * that have left their parent or their session. For one thread.
  */
 public final class CommandTree implements AutoCloseable {
-  private static final Duration GRACE = Duration.ofSeconds(10);
-  private static final long POLL_MILLIS = 20;
+  static final Duration GRACE = Duration.ofSeconds(10);
+  private static final long POLL_MILLIS = 50;
 
   /** The children that are not the command's. */
   private final List<ProcessHandle> others = ProcessHandle.current().children().toList();
@@ -67,6 +67,8 @@ public final class CommandTree implements AutoCloseable {
   }
 
   /**
+   * Sends SIGTERM to processes and their descendants, and SIGKILL to those that do not end.
+   *
    * @param numbers of each process its id and its {@linkplain Processes#startOf start}
    */
   public static void end(long[] numbers) throws InterruptedException {
@@ -76,21 +78,24 @@ public final class CommandTree implements AutoCloseable {
         ProcessHandle.of(numbers[i]).ifPresent(roots::add);
       }
     }
-    end(() -> roots);
-  }
-
-  /** Sends SIGTERM to processes and their descendants, and SIGKILL to those that do not end. */
-  static void end(Supplier<List<ProcessHandle>> roots) throws InterruptedException {
-    Set<ProcessHandle> seen = new LinkedHashSet<>();
-    Supplier<List<ProcessHandle>> all =
-        () -> {
-          seen.addAll(roots.get());
-          seen.removeIf(process -> !Processes.isRunning(process));
-          List.copyOf(seen).forEach(process -> process.descendants().forEach(seen::add));
-          return List.copyOf(seen);
-        };
+    Supplier<List<ProcessHandle>> all = withDescendants(() -> roots);
     all.get().forEach(ProcessHandle::destroy);
     await(all, GRACE);
+    kill(all);
+  }
+
+  /** Also remembers the descendants whose parents have ended since. */
+  static Supplier<List<ProcessHandle>> withDescendants(Supplier<List<ProcessHandle>> roots) {
+    Set<ProcessHandle> seen = new LinkedHashSet<>();
+    return () -> {
+      seen.addAll(roots.get());
+      seen.removeIf(process -> !Processes.isRunning(process));
+      List.copyOf(seen).forEach(process -> process.descendants().forEach(seen::add));
+      return List.copyOf(seen);
+    };
+  }
+
+  static void kill(Supplier<List<ProcessHandle>> all) throws InterruptedException {
     // A process may fork just before it is killed.
     await(
         () -> {

@@ -2,11 +2,16 @@ package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
+import io.regionfs.cli.up.agent.Agent;
 import io.regionfs.cli.up.agent.AgentCall;
 import io.regionfs.cli.up.agent.ClusterPlan;
+import io.regionfs.cli.up.agent.Slurm;
+import io.regionfs.model.UserInput;
 import io.regionfs.posix.Processes;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +21,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.IParameterConsumer;
@@ -49,6 +55,7 @@ import picocli.CommandLine.Spec;
     })
 public final class RunCommand implements Callable<Integer> {
   private static final long SIGNAL_MILLIS = 500;
+  private static final Duration LONGEST_GRACE = Duration.ofDays(1);
 
   @Spec private @Nullable CommandSpec spec;
   @Mixin private final HostOptions hosts = new HostOptions();
@@ -61,6 +68,21 @@ public final class RunCommand implements Callable<Integer> {
           "Do not mount on this host unless it is among the hosts. That is the default for the"
               + " commands ssh and srun.")
   private boolean noLocalMount;
+
+  @Option(
+      names = "--grace",
+      paramLabel = "TIME",
+      description =
+          "After a signal, give the command and the tasks of its srun so long between SIGTERM and"
+              + " SIGKILL. Default: 10s.")
+  private @Nullable String grace;
+
+  @Option(
+      names = "--requeue",
+      description =
+          "Requeue the Slurm job if the command has ended after a warning: SIGTERM, SIGUSR1 or"
+              + " SIGUSR2.")
+  private boolean requeue;
 
   @Parameters(
       index = "1..*",
@@ -100,7 +122,12 @@ public final class RunCommand implements Callable<Integer> {
     CommandSpec command = Objects.requireNonNull(spec);
     Startup startup;
     PersistedDirectories persisted;
+    Duration graceTime;
     try {
+      graceTime = graceTime();
+      if (requeue && Slurm.ownJob().isEmpty()) {
+        throw new IllegalArgumentException("--requeue needs a Slurm job: start this with sbatch");
+      }
       startup = new Startup(hosts, options, false);
       persisted = new PersistedDirectories(persistOptions, hosts.mountPoint(), command);
       if (noLocalMount && !persisted.isEmpty()) {
@@ -111,12 +138,14 @@ public final class RunCommand implements Callable<Integer> {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
     }
     Reporter reporter = new Reporter(command);
-    CommandProcess process = new CommandProcess(reporter, persisted::hurry);
+    JobEnd jobEnd = new JobEnd(persisted::hurry);
+    CommandProcess process = new CommandProcess(reporter, jobEnd, graceTime);
     boolean mountsHere =
         !persisted.isEmpty() || (!noLocalMount && !words.get(0).matches("(.*/)?(ssh|srun)"));
     return Interruptible.run(
         reporter,
         () -> {
+          jobEnd.watch();
           try (Agents agents = startup.agents(reporter);
               persisted) {
             persisted.openTargets();
@@ -126,13 +155,24 @@ public final class RunCommand implements Callable<Integer> {
                   hosts.mountPoint()
                       + " is up already: choose another directory, or end it with 'regionfs down'");
             }
-            return run(process, startup.start(agents, survey, mountsHere), agents, persisted);
+            return run(
+                process, jobEnd, startup.start(agents, survey, mountsHere), agents, persisted);
           }
         });
   }
 
+  private Duration graceTime() {
+    Duration time =
+        grace == null ? CommandTree.GRACE : UserInput.time("--grace", grace, ChronoUnit.SECONDS);
+    if (time.isNegative() || time.compareTo(LONGEST_GRACE) > 0) {
+      throw new IllegalArgumentException("--grace takes a time of up to a day, such as 5m");
+    }
+    return time;
+  }
+
   private int run(
       CommandProcess process,
+      JobEnd jobEnd,
       Startup.Cluster cluster,
       Agents agents,
       PersistedDirectories persisted)
@@ -146,16 +186,64 @@ public final class RunCommand implements Callable<Integer> {
         process.run(
             words,
             Map.of(
-                "REGIONFS_MOUNT", mountPoint, "REGIONFS_HOSTS", String.join(",", cluster.hosts())),
+                "REGIONFS_MOUNT",
+                mountPoint,
+                "REGIONFS_HOSTS",
+                String.join(",", cluster.hosts()),
+                Agent.RUN_ID,
+                cluster.plan().id()),
             agents,
             cluster.plan().hosts());
     running.set(false);
-    if (options.stageOut().isEmpty() && persisted.isEmpty()) {
+    boolean requeues = requeue && jobEnd.wasWarned(agents, cluster.hosts());
+    boolean succeeded = true;
+    if (jobEnd.hasBegun() && !cluster.plan().job().isEmpty()) {
+      succeeded = despiteSignals(() -> saveAtJobEnd(persisted, agents.reporter()));
+    } else if (options.stageOut().isEmpty() && persisted.isEmpty()) {
       reportUsers(cluster, agents);
-    } else if (!save(persisted, cluster, agents)) {
-      return exitCode == 0 ? 1 : exitCode;
+    } else {
+      succeeded = save(persisted, cluster, agents);
     }
-    return exitCode;
+    // A job that cannot persist would repeat the same work for ever.
+    if (requeues && persisted.remedies().isEmpty()) {
+      agents.close();
+      succeeded &= despiteSignals(() -> requeueJob(agents.reporter()));
+    }
+    return exitCode == 0 && !succeeded ? 1 : exitCode;
+  }
+
+  /** A stage-out that Slurm cuts short would leave a mix of old and new files. */
+  private boolean saveAtJobEnd(PersistedDirectories persisted, Reporter reporter) {
+    if (options.stageOut().isPresent()) {
+      reporter.say("the job is ending, so nothing is staged out: sbatch --signal warns in time");
+    }
+    try {
+      if (persisted.finish()) {
+        return options.stageOut().isEmpty();
+      }
+      reporter.say("the job is ending, and the newest changes are not persisted");
+    } catch (InterruptedException e) {
+      reporter.say("interrupted");
+    }
+    return false;
+  }
+
+  private static boolean requeueJob(Reporter reporter) {
+    try {
+      if (Slurm.requeue()) {
+        reporter.say("the job is requeued, because the command has ended after a warning");
+      }
+      return true;
+    } catch (CommandException e) {
+      reporter.say("" + e.getMessage());
+    } catch (InterruptedException e) {
+      reporter.say("interrupted");
+    }
+    return false;
+  }
+
+  private static boolean despiteSignals(Supplier<Boolean> work) {
+    return CompletableFuture.supplyAsync(work, task -> DaemonThreads.start(task, "finish")).join();
   }
 
   private static void reportUsers(Startup.Cluster cluster, Agents agents) {
@@ -172,10 +260,7 @@ public final class RunCommand implements Callable<Integer> {
       absorbSignal();
       return saveAndEnd(persisted, cluster, agents);
     }
-    return CompletableFuture.supplyAsync(
-            () -> saveAndEnd(persisted, cluster, agents),
-            task -> DaemonThreads.start(task, "stage-out"))
-        .join();
+    return despiteSignals(() -> saveAndEnd(persisted, cluster, agents));
   }
 
   /** Ctrl-C may end the command before its interrupt arrives here. It is not for the stage-out. */

@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jline.utils.Signals;
@@ -29,6 +30,9 @@ public final class Agent {
    * With this variable, a drain leaves the metadata replicas to the command that has started it.
    */
   public static final String FILES_ONLY = "REGIONFS_DRAIN_FILES_ONLY";
+
+  /** The processes of the command of 'run' have their cluster's id in this variable. */
+  public static final String RUN_ID = "REGIONFS_RUN_ID";
 
   private static final AgentCall.Empty DONE = new AgentCall.Empty();
   private static final long TICK_MILLIS = 500;
@@ -69,6 +73,8 @@ public final class Agent {
   private final AtomicLong progress = new AtomicLong();
   private volatile @Nullable HostShare share;
   private volatile boolean beats;
+  private volatile boolean warned;
+  private final CountDownLatch dismissed = new CountDownLatch(1);
   private volatile AgentCall.@Nullable Watchdog watchdog;
 
   public Agent(Path workDirectory, Commands commands) {
@@ -103,6 +109,7 @@ public final class Agent {
     perform(AgentCall.TAKE_NO_FILES, none -> share().takeNoFiles());
     perform(AgentCall.KEEP, plan -> share().keep(plan));
     perform(AgentCall.OUTLAST, process -> watchdog = process);
+    answer(AgentCall.WARNED, none -> new AgentCall.Warned(warned));
     answer(AgentCall.COUNT, none -> mount().count());
     perform(AgentCall.REMOVE, none -> share().removeAndAwaitGuards());
     answerReplicaCalls();
@@ -194,6 +201,7 @@ public final class Agent {
     ticker.interrupt();
     ticker.join(TICK_MILLIS);
     awaitWatchdog();
+    dismissed.countDown();
     send(new AgentCall.Message(null, null, null, null, null, end(false)));
     if (share != null) {
       share().guard();
@@ -256,10 +264,18 @@ public final class Agent {
     System.out.flush();
   }
 
-  /** A job may have asked for SIGTERM as the warning before its time limit. */
+  /**
+   * A job may have asked for SIGTERM as the warning before its time limit. If the job ends, 'run'
+   * still needs the mount for its command and its last pass.
+   */
   private void endWithJob(String job) {
+    long signalled = System.nanoTime();
+    warned = true;
     try {
       if (Slurm.ends(job)) {
+        AgentCall.Watchdog run = watchdog;
+        long end = signalled + TimeUnit.MILLISECONDS.toNanos(run == null ? 0 : run.mountMillis());
+        boolean unused = dismissed.await(end - System.nanoTime(), TimeUnit.NANOSECONDS);
         endBySignal();
       }
     } catch (InterruptedException e) {

@@ -150,6 +150,9 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Watchdog, Empty> OUTLAST =
       new AgentCall<>("outlast", Watchdog.class, Empty.class, SHORT);
 
+  public static final AgentCall<Empty, Warned> WARNED =
+      new AgentCall<>("warned", Empty.class, Warned.class, SHORT);
+
   /** See {@link JobChanges}. */
   public static final AgentCall<Copy, Selected> SELECT =
       new AgentCall<>("select", Copy.class, Selected.class, LONG);
@@ -184,8 +187,15 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /** A request or reply without content. */
   public record Empty() {}
 
-  /** A process, by its id and its {@linkplain io.regionfs.posix.Processes#startOf start}. */
-  public record Watchdog(long pid, long start) {}
+  /**
+   * A process, by its id and its {@linkplain io.regionfs.posix.Processes#startOf start}.
+   *
+   * @param mountMillis how long the mount waits for 'run' when Slurm ends the job
+   */
+  public record Watchdog(long pid, long start, long mountMillis) {}
+
+  /** Whether the agent has got SIGTERM as a step of a job. */
+  public record Warned(boolean warned) {}
 
   /** A path or a line. */
   public record Text(String text) {}

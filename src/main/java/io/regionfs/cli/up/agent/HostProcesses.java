@@ -127,11 +127,22 @@ final class HostProcesses {
 
   /** Starts the node, unless it runs. */
   AgentCall.Mounted mount(ClusterPlan plan) {
-    String remark =
-        nodeRuns()
-            ? ""
-            : commands.start(nodeCommand(plan), Directories.makePrivate(work.node()), inJob);
+    String remark = nodeRuns() ? "" : startNode(plan);
     return new AgentCall.Mounted(entry().map(RunningMounts.Entry::lentBytes).orElse(0L), remark);
+  }
+
+  /** Nobody is there to empty the mount point for a requeued job. */
+  private String startNode(ClusterPlan plan) {
+    List<String> command = nodeCommand(plan);
+    List<String> remarks = new ArrayList<>();
+    String[] hidden = inJob && Slurm.restarts() > 0 ? mountPoint.toFile().list() : null;
+    if (hidden != null && hidden.length > 0) {
+      command.addAll(List.of("-o", "nonempty"));
+      remarks.add("the mount hides files such as " + mountPoint.resolve(hidden[0]));
+    }
+    remarks.add(commands.start(command, Directories.makePrivate(work.node()), inJob));
+    remarks.remove("");
+    return String.join("; ", remarks);
   }
 
   private List<String> replicaCommand(ClusterPlan plan, ClusterPlan.Replica own) {
@@ -229,6 +240,9 @@ final class HostProcesses {
         Path.of(plan.member(host).orElseThrow().settings().memoryDirectory())
             .resolve(Directories.ofThisProcess().memory(work.node()).getFileName());
     Optional<ProcessHandle> node = processOf(work.node());
+    if (inJob) {
+      killTasks(plan);
+    }
     boolean ended = kill(memory);
     if (node.isPresent() && Processes.ownUser() == 0) {
       PublicSockets.removeOf(node.get().pid());
@@ -254,6 +268,19 @@ final class HostProcesses {
   }
 
   /**
+   * Kills the tasks that the command of 'run' still has on this host. They would write into the
+   * bare mount point, and srun cannot kill them in a job that is ending.
+   */
+  private static void killTasks(ClusterPlan plan) {
+    List<String> marks = List.of(Agent.RUN_ID + "=" + plan.id(), "SLURM_JOB_ID=" + plan.job());
+    ProcessHandle.allProcesses()
+        .filter(process -> !process.equals(ProcessHandle.current()))
+        .filter(
+            process -> List.of(readOfOwn(process, "environ").split("\0", -1)).containsAll(marks))
+        .forEach(ProcessHandle::destroyForcibly);
+  }
+
+  /**
    * The watchdog of a killed node may have started another one, which no file names yet. So
    * processes are found by their command lines. A watchdog ends by itself when the records are
    * gone.
@@ -276,7 +303,7 @@ final class HostProcesses {
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
       MountRecords.discard(memory); // a node that was starting may have made them again
       for (ProcessHandle process : ProcessHandle.allProcesses().toList()) {
-        String words = commandLineOfOwn(process);
+        String words = readOfOwn(process, "cmdline");
         if (words.contains(mark) && words.contains("\0" + Launch.IN_BACKGROUND + "\0")) {
           all.add(process);
           if (!words.contains("\0" + Watchdog.NAME + "\0")) {
@@ -290,11 +317,11 @@ final class HostProcesses {
   }
 
   /** Empty if the process has ended, or is another user's. */
-  private static String commandLineOfOwn(ProcessHandle process) {
+  private static String readOfOwn(ProcessHandle process, String file) {
     Path directory = Path.of("/proc/" + process.pid());
     try {
       return Integer.valueOf(Processes.ownUser()).equals(Files.getAttribute(directory, "unix:uid"))
-          ? new String(Files.readAllBytes(directory.resolve("cmdline")), StandardCharsets.UTF_8)
+          ? new String(Files.readAllBytes(directory.resolve(file)), StandardCharsets.UTF_8)
           : "";
     } catch (IOException e) {
       return "";

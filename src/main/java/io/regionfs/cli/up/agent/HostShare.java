@@ -99,7 +99,9 @@ final class HostShare {
   AgentCall.Found find() throws IOException, InterruptedException {
     ClusterPlan plan = work.plan().orElse(null);
     if (plan != null) {
-      boolean ofOtherJob = !plan.job().isEmpty() && !plan.job().equals(self.job());
+      boolean ofOtherJob =
+          !plan.job().isEmpty()
+              && (!plan.job().equals(self.job()) || work.precedes(Slurm.restarts()));
       if (plan.provisional() || (ofOtherJob && guards().isEmpty())) {
         remove();
         plan = null;
@@ -131,6 +133,7 @@ final class HostShare {
             work.secret(),
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
         Files.writeString(work.secret(), request.secret());
+        work.noteRestarts(Slurm.restarts());
         work.store(request.plan());
       }
       if (!self.job().isEmpty() && !processes.allRun()) {

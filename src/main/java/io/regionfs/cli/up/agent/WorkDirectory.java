@@ -31,6 +31,7 @@ import java.util.UUID;
  * boot           the id of the boot in which the replica was started
  * lock           held by the agent that is at work
  * guard-PID      an agent that stays as a step of a Slurm job
+ * restarts-N     how often that job had been requeued when the cluster began; absent: never
  * program-SIZE   RegionFS, if it was brought along
  * </pre>
  *
@@ -214,6 +215,17 @@ public record WorkDirectory(Path path) {
     return Files.isReadable(BOOT_ID) ? Files.readAllBytes(BOOT_ID) : new byte[0];
   }
 
+  void noteRestarts(int restarts) throws IOException {
+    if (restarts > 0) {
+      Files.write(path.resolve("restarts-" + restarts), new byte[0]);
+    }
+  }
+
+  /** Whether the cluster began before the last of so many restarts of its job. */
+  boolean precedes(int restarts) {
+    return restarts > 0 && !Files.exists(path.resolve("restarts-" + restarts));
+  }
+
   Path lock() {
     return path.resolve("lock");
   }
@@ -231,7 +243,8 @@ public record WorkDirectory(Path path) {
 
   /** Deletes the cluster's state. The plan goes last, so that an interrupted removal is found. */
   void clear() throws IOException {
-    for (Path entry : entries("{secret,node,replica,guard-*," + BOOT + "," + INPUT + "}")) {
+    for (Path entry :
+        entries("{secret,node,replica,guard-*,restarts-*," + BOOT + "," + INPUT + "}")) {
       delete(entry);
     }
     Files.deleteIfExists(path.resolve(PLAN));
