@@ -7,7 +7,7 @@ import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Transports;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.fuse.cache.PageCache;
+import io.regionfs.fuse.cache.pages.PageCache;
 import io.regionfs.meta.Membership;
 import io.regionfs.meta.Metadata;
 import io.regionfs.monitor.ActivityReport;

@@ -1,6 +1,6 @@
 package io.regionfs.fuse;
 
-import io.regionfs.fuse.cache.OwnDescriptors;
+import io.regionfs.fuse.cache.own.OwnDescriptors;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.posix.Inspections;
 import io.regionfs.posix.LibC;

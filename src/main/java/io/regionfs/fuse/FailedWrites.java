@@ -1,6 +1,6 @@
 package io.regionfs.fuse;
 
-import io.regionfs.fuse.cache.OwnCalls;
+import io.regionfs.fuse.cache.own.OwnCalls;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fuse.protocol.RequestLayout.SetAttr;

@@ -5,7 +5,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.activity.MountActivity;
 import io.regionfs.fuse.cache.KernelCaches;
-import io.regionfs.fuse.cache.PageCache;
+import io.regionfs.fuse.cache.pages.PageCache;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.transport.DeviceChannel;
 import io.regionfs.fuse.transport.DeviceRequestLoop;

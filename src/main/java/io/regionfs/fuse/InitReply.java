@@ -2,9 +2,9 @@ package io.regionfs.fuse;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.KernelCaches;
-import io.regionfs.fuse.cache.PageCache;
-import io.regionfs.fuse.cache.PageInvalidator;
 import io.regionfs.fuse.cache.PassThrough;
+import io.regionfs.fuse.cache.notices.PageInvalidator;
+import io.regionfs.fuse.cache.pages.PageCache;
 import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout.Init;

@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.data.AnonymousBuffer;
 import io.regionfs.fs.FileSystem.ForgetListener;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.fuse.cache.PageInvalidator;
+import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.model.Caller;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;

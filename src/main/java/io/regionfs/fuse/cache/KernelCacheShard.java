@@ -1,6 +1,10 @@
 package io.regionfs.fuse.cache;
 
+import static io.regionfs.fuse.cache.names.KernelNames.later;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.fuse.cache.names.KernelNames;
+import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.model.Name;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -170,10 +174,6 @@ public final class KernelCacheShard {
   synchronized boolean lacksAttributesSince(long inode, long time) {
     int at = find(inode);
     return (at == FULL ? sweptAt : fields[at + ATTRIBUTES_UNTIL]) - time < 0;
-  }
-
-  static long later(long a, long b) {
-    return a - b > 0 ? a : b;
   }
 
   /**

@@ -1,6 +1,23 @@
 package io.regionfs.fuse.cache;
 
+import static io.regionfs.fuse.cache.names.KernelNames.LONGEST;
+import static io.regionfs.fuse.cache.names.KernelNames.MARGIN;
+
 import io.regionfs.fs.FileSystem;
+import io.regionfs.fuse.cache.names.ForcedLookups;
+import io.regionfs.fuse.cache.names.KernelNames;
+import io.regionfs.fuse.cache.names.NameInvalidator;
+import io.regionfs.fuse.cache.names.SuspectInodes;
+import io.regionfs.fuse.cache.notices.KernelNotifier;
+import io.regionfs.fuse.cache.notices.PageInvalidator;
+import io.regionfs.fuse.cache.notices.PendingPageWrites;
+import io.regionfs.fuse.cache.own.AttributeRefresh;
+import io.regionfs.fuse.cache.own.HiddenDirectory;
+import io.regionfs.fuse.cache.own.KernelInodes;
+import io.regionfs.fuse.cache.own.OwnCalls;
+import io.regionfs.fuse.cache.own.OwnDescriptors;
+import io.regionfs.fuse.cache.own.WriteBacks;
+import io.regionfs.fuse.cache.pages.PageCache;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.NodeIds;
 import io.regionfs.fuse.transport.RequestGate;
@@ -45,8 +62,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The kernel itself keeps the names right that its own requests change ({@link #changed}).
  *
  * <p>A reply may be delayed on its way, for example because a process was stopped, and the kernel
- * would cache it for too long. So the kernel may cache each answer for {@link #MARGIN} less than
- * the lease. If sending took longer than that, the inode is forgotten at once.
+ * would cache it for too long. So the kernel may cache each answer for {@link KernelNames#MARGIN}
+ * less than the lease. If sending took longer than that, the inode is forgotten at once.
  *
  * <p>The kernel caches ACLs, and their absence, without a time limit. It drops them before it asks
  * for attributes again, and whenever it drops attributes. So it never checks an ACL that is older
@@ -57,7 +74,6 @@ import org.jspecify.annotations.Nullable;
  * further change within that second starts it again. A delegation to this node ends it.
  */
 public final class KernelCaches implements FileSystem.ForgetListener, AutoCloseable {
-  static final long MARGIN = Duration.ofMillis(100).toNanos();
 
   /**
    * A kernel that cannot expire names caches only those of directories, for this long, and only so
@@ -66,9 +82,6 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   private static final long BRIEFLY = Duration.ofMillis(250).toNanos();
 
   private static final int MOST_BRIEF_NAMES = 64;
-
-  /** No lease is longer than this. It limits the number of inodes that are recorded. */
-  static final long LONGEST = Duration.ofSeconds(30).toNanos();
 
   /** The kernel counts in ticks of 1/HZ, and HZ is at least 100. It rounds up. */
   private static final long TWO_TICKS = Duration.ofMillis(20).toNanos();
@@ -139,7 +152,12 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     this.pageCache = new PageCache(fileSystem, pages, ownCalls, this::changed);
     this.writeBacks = new WriteBacks(notifier, descriptors, this::openFile, waiting);
     this.permissions = new KernelPermissions(this::shard, ownCalls, waiting);
-    this.hidden = new HiddenDirectory(notifier, descriptors, this::shard);
+    this.hidden =
+        new HiddenDirectory(
+            notifier,
+            descriptors,
+            file -> shard(file).lookedUp(file.value()),
+            file -> shard(file).forgotten(file.value(), 1));
     this.clock = clock;
     this.cachedUntil = clock.getAsLong();
     for (int i = 0; i < shards.length; i++) {

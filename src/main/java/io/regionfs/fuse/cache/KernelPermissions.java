@@ -1,5 +1,8 @@
 package io.regionfs.fuse.cache;
 
+import io.regionfs.fuse.cache.own.KernelInodes;
+import io.regionfs.fuse.cache.own.OwnCalls;
+import io.regionfs.fuse.cache.own.OwnDescriptors;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.FileType;

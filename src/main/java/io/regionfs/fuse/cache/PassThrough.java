@@ -3,6 +3,7 @@ package io.regionfs.fuse.cache;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.BackingFile;
 import io.regionfs.fs.FileSystem;
+import io.regionfs.fuse.cache.notices.SizeNotices;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.model.InodeId;
 import io.regionfs.restart.HandleRecords;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.FakeChannel;
 import io.regionfs.fuse.LeasedHost;
+import io.regionfs.fuse.cache.pages.PageCache;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;

@@ -1,0 +1,273 @@
+package io.regionfs.fuse.cache.notices;
+
+import io.regionfs.fuse.protocol.FuseChannel;
+import io.regionfs.fuse.protocol.ReplyLayout.Header;
+import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
+import io.regionfs.fuse.transport.SelfRequest;
+import io.regionfs.posix.Memory;
+import io.regionfs.posix.Processes;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes the kernel write back and drop pages that it has cached for mappings. When {@link #drop}
+ * returns, the changed pages have arrived as WRITE requests, these have been answered, and the
+ * kernel has none of the pages left.
+ *
+ * <p>Unlike the messages of {@link KernelNotifier}, this one waits until these requests have been
+ * answered:
+ *
+ * <ul>
+ *   <li>a READ that fills one of the pages
+ *   <li>a WRITE that saves one of the pages
+ *   <li>a SETATTR of the file's size that is in progress
+ * </ul>
+ *
+ * <p>Therefore:
+ *
+ * <ul>
+ *   <li>The handlers of these requests never wait for a thread that calls {@link #drop}.
+ *   <li>A thread that calls {@link #drop} holds no lock that these handlers might take.
+ * </ul>
+ *
+ * <p>The message does not wait for the lock of an inode. So the handlers of OPEN, SETXATTR, SETLK,
+ * FALLOCATE, GETATTR and LOOKUP may call {@link #drop}. So may those of a READ or WRITE that does
+ * not go through the pages.
+ *
+ * <p>Before Linux 6.16 the message does not wait for WRITE requests that the kernel sent earlier.
+ * Then this class waits for them, see {@link PendingPageWrites}.
+ *
+ * <p>Thread-safe. Each thread has its own memory for messages, so many can be sent at once.
+ */
+public final class PageInvalidator implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(PageInvalidator.class);
+  private static final Duration PATIENCE = Duration.ofSeconds(10);
+
+  /**
+   * This bit of {@link #state} says that no message may begin any more. The other bits count the
+   * messages in progress.
+   */
+  private static final int CLOSED = 1 << 30;
+
+  /** The length that means "to the end of the file" to the kernel. */
+  private static final long TO_THE_END = 0;
+
+  /** After so many self requests, each thread that can run has received one. */
+  private static final int MANY_REQUESTS = 64;
+
+  private static final long PAUSE_NANOS = Duration.ofMillis(1).toNanos();
+
+  private final FuseChannel channel;
+  private final Runnable waiting;
+  private final Supplier<BooleanSupplier> received;
+  private final AtomicInteger state = new AtomicInteger();
+  private final SizeNotices sizes = new SizeNotices();
+  private final PendingPageWrites writes = new PendingPageWrites();
+
+  /** Null if the kernel itself waits for WRITE requests that it sent earlier. */
+  private volatile @Nullable SelfRequest selfRequest;
+
+  private final ThreadLocal<ByteBuffer> messages =
+      ThreadLocal.withInitial(
+          () -> ByteBuffer.allocateDirect(InvalidInode.END).order(ByteOrder.nativeOrder()));
+
+  /**
+   * @param channel the caller closes it, after this object
+   * @param waiting called when the calling thread begins to wait for the answers to WRITE requests
+   * @param received returns a condition. It becomes true when {@link #writes} knows all requests
+   *     that threads had received at the time of the call.
+   */
+  public PageInvalidator(
+      FuseChannel channel, Runnable waiting, Supplier<BooleanSupplier> received) {
+    this.channel = channel;
+    this.waiting = waiting;
+    this.received = received;
+  }
+
+  public PendingPageWrites writes() {
+    return writes;
+  }
+
+  /**
+   * From now on {@link #drop} also waits for WRITE requests that the kernel sent earlier. Since
+   * Linux 6.16 the kernel does this itself.
+   *
+   * @param mountPoint of this filesystem, for a {@link SelfRequest}
+   */
+  public void awaitWritesAt(Path mountPoint) {
+    writes.note();
+    selfRequest = new SelfRequest(mountPoint);
+  }
+
+  /**
+   * Writes back and drops the pages in a range. Does nothing once the mount is being closed.
+   *
+   * @param offset in bytes, not negative
+   * @param length in bytes; a range that ends beyond 2^63 reaches to the end of the file
+   */
+  public void drop(long inode, long offset, long length) {
+    drop(inode, offset, length, true);
+  }
+
+  /**
+   * As {@link #drop}, only so that the kernel reads the pages again. WRITE requests that it sent
+   * earlier may still be under way: the kernel waits for them before it reads their pages.
+   */
+  public void dropStale(long inode, long offset, long length) {
+    drop(inode, offset, length, false);
+  }
+
+  private void drop(long inode, long offset, long length, boolean saved) {
+    if (length <= 0 || !begin()) {
+      return;
+    }
+    try {
+      waiting.run();
+      long message = Memory.addressOf(messages.get());
+      Memory.putInt(message + Header.LENGTH, InvalidInode.END);
+      Memory.putInt(message + Header.ERROR, KernelNotifier.INVAL_INODE);
+      Memory.putLong(message + Header.UNIQUE, 0);
+      Memory.putLong(message + InvalidInode.INODE, inode);
+      Memory.putLong(message + InvalidInode.OFFSET, offset);
+      Memory.putLong(
+          message + InvalidInode.LENGTH, length > Long.MAX_VALUE - offset ? TO_THE_END : length);
+      KernelNotifier.check(KernelNotifier.INVAL_INODE, channel.tell(message, InvalidInode.END));
+      if (saved) {
+        settle(inode);
+      }
+    } finally {
+      end();
+    }
+  }
+
+  /** Whether a drop by this thread has met a page that is locked or being written back. */
+  public boolean waitsForPage(int thread) {
+    return Processes.isOwnThreadBlocked(channel.tellerFor(thread));
+  }
+
+  /** Runs work that waits for other requests, as {@link #drop} does. */
+  public <T> T whileWaiting(T whenClosed, Supplier<T> work) {
+    if (!begin()) {
+      return whenClosed;
+    }
+    try {
+      waiting.run();
+      return work.get();
+    } finally {
+      end();
+    }
+  }
+
+  /** Makes the size that the kernel knows at least this. Waits as {@link #drop} does. */
+  public void raiseSize(long inode, long size) {
+    if (size <= 0 || !begin()) {
+      return;
+    }
+    try {
+      waiting.run();
+      sizes.send(channel, inode, size);
+    } finally {
+      end();
+    }
+  }
+
+  /**
+   * Waits until the WRITE requests that the kernel sent before the message have been answered.
+   *
+   * <p>The kernel hands out requests in order. So when a self request has been answered, threads
+   * have received all requests that were sent before it. But a thread may not have reported its
+   * request yet, and then it looks like a thread that waits for a request. So this method sends
+   * self requests until each of these threads has reported one. This works because the kernel wakes
+   * the thread that has waited longest.
+   */
+  private void settle(long inode) {
+    SelfRequest known = selfRequest;
+    if (known == null) {
+      return;
+    }
+    long deadline = System.nanoTime() + PATIENCE.toNanos();
+    known.ask();
+    if (!channel.takesTurns()) {
+      BooleanSupplier told = received.get();
+      for (int asked = 1; !told.getAsBoolean() && !isOver(deadline); asked++) {
+        if (asked % MANY_REQUESTS == 0) {
+          LockSupport.parkNanos(this, PAUSE_NANOS); // a thread may be waiting for a processor
+        }
+        known.ask();
+      }
+    }
+    if (!writes.await(inode, deadline)) {
+      LOG.warn("pages of inode {} were dropped and are not saved yet", inode);
+    }
+  }
+
+  private boolean isOver(long deadline) {
+    return state.get() >= CLOSED || System.nanoTime() - deadline > 0;
+  }
+
+  private boolean begin() {
+    if (state.incrementAndGet() >= CLOSED) {
+      end();
+      return false;
+    }
+    return true;
+  }
+
+  private void end() {
+    if (state.decrementAndGet() == CLOSED) {
+      synchronized (this) {
+        notifyAll();
+      }
+    }
+  }
+
+  /** The number of messages in progress. */
+  public int inFlight() {
+    return state.get() & ~CLOSED;
+  }
+
+  /**
+   * From now on no message begins. Those in progress still need answers to their WRITE requests.
+   */
+  public void stop() {
+    state.updateAndGet(now -> now | CLOSED);
+  }
+
+  /**
+   * Waits for the messages in progress, because the channel must not be closed while they use it.
+   */
+  @Override
+  public synchronized void close() {
+    stop();
+    long deadline = System.nanoTime() + PATIENCE.toNanos();
+    boolean interrupted = false;
+    long left = PATIENCE.toNanos();
+    while (inFlight() > 0 && left > 0) {
+      try {
+        TimeUnit.NANOSECONDS.timedWait(this, left);
+      } catch (InterruptedException e) {
+        interrupted = true;
+      }
+      left = deadline - System.nanoTime();
+    }
+    sizes.close();
+    SelfRequest known = selfRequest;
+    selfRequest = null;
+    if (known != null && inFlight() == 0) {
+      known.close();
+    }
+    if (interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

@@ -1,0 +1,259 @@
+package io.regionfs.fuse.cache.pages;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.InodeId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the node knows about the kernel's pages of one file. {@link PageCache} explains the terms.
+ * Safe for use by many threads; the monitor is never held during a wait.
+ */
+final class CachedFile {
+  /** No more threads are recorded that may have mapped the file. */
+  private static final int MOST_USERS = 16;
+
+  final InodeId inode;
+  final KernelSize size = new KernelSize();
+  final RecentReads reads = new RecentReads();
+
+  /** Held while the kernel's size and pages are corrected. Only such work waits for it. */
+  final ReentrantLock revalidation = new ReentrantLock();
+
+  @GuardedBy("this")
+  private int opens;
+
+  @GuardedBy("this")
+  private int writers;
+
+  /** The open files that depend on the size that the kernel knows. */
+  @GuardedBy("this")
+  private final List<OpenFile> readers = new ArrayList<>(1);
+
+  /** How many of the readers read through the page cache. Written under the monitor. */
+  private volatile int cachedReaders;
+
+  /** How many of these can store into a mapping. Written under the monitor. */
+  private volatile int cachedWriters;
+
+  /** The file may change although this node has a lease, or the page cache is off. */
+  private volatile boolean neverCurrent;
+
+  /** Threads that have opened or locked the file. Empty if there were too many. */
+  @GuardedBy("this")
+  private final List<Integer> users = new ArrayList<>(1);
+
+  @GuardedBy("this")
+  private boolean tooManyUsers;
+
+  /** Counts the events after which pages may be stale. Written under the monitor. */
+  private volatile long generation;
+
+  private volatile boolean current;
+
+  /** Whether a descriptor that can be mapped has been opened. */
+  volatile boolean mappable;
+
+  /** Whether the kernel has got any page since this object was made. */
+  volatile boolean hasPages;
+
+  /** Whether a lock has corrected the size under a lease that has not ended since. */
+  volatile boolean sizeFollowed;
+
+  /** The attributes that the kernel was told last. */
+  private volatile @Nullable Attributes told;
+
+  @GuardedBy("this")
+  private int misses;
+
+  CachedFile(InodeId inode) {
+    this.inode = inode;
+  }
+
+  synchronized void opened(boolean write, int thread) {
+    opens++;
+    writers += write ? 1 : 0;
+    usedBy(thread);
+  }
+
+  /** An earlier process has opened the file. */
+  void onInherited() {
+    mappable = true;
+    hasPages = true;
+    size.onInherited();
+  }
+
+  synchronized void closed(boolean write) {
+    opens--;
+    writers -= write ? 1 : 0;
+    if (opens == 0) {
+      users.clear();
+      tooManyUsers = false;
+    }
+  }
+
+  synchronized boolean isOpen() {
+    return opens > 0;
+  }
+
+  synchronized boolean isWritable() {
+    return writers > 0;
+  }
+
+  synchronized void usedBy(int thread) {
+    if (!tooManyUsers && !users.contains(thread)) {
+      tooManyUsers = users.size() == MOST_USERS;
+      if (tooManyUsers) {
+        users.clear();
+      } else {
+        users.add(thread);
+      }
+    }
+  }
+
+  /** The threads that have opened or locked the file; empty if they are not all known. */
+  synchronized List<Integer> users() {
+    return List.copyOf(users);
+  }
+
+  /** Adds a reader that does not use the page cache. */
+  synchronized void addDirectReader(OpenFile file) {
+    readers.add(file);
+  }
+
+  /**
+   * Adds a reader that uses the page cache, unless the attributes may be out of date.
+   *
+   * @param since the generation from before the attributes were read
+   */
+  synchronized boolean addCachedReader(
+      OpenFile file, boolean write, Attributes attributes, long since) {
+    if (generation != since) {
+      return false;
+    }
+    addCachedReader(file, write, attributes.size(), attributes);
+    return true;
+  }
+
+  /**
+   * Adds a reader that uses the page cache.
+   *
+   * @param mostSize the kernel's size of the file is at most this
+   * @param attributes null if they are not known
+   */
+  synchronized void addCachedReader(
+      OpenFile file, boolean write, long mostSize, @Nullable Attributes attributes) {
+    readers.add(file);
+    cachedReaders = cachedReaders + 1;
+    cachedWriters = cachedWriters + (write ? 1 : 0);
+    size.mayBe(mostSize);
+    if (told == null) {
+      told = attributes;
+    }
+  }
+
+  synchronized void removeReader(OpenFile file, boolean cached, boolean write) {
+    readers.remove(file);
+    cachedReaders = cachedReaders - (cached ? 1 : 0);
+    cachedWriters = cachedWriters - (cached && write ? 1 : 0);
+    if (readers.isEmpty()) {
+
+      told = null;
+    }
+  }
+
+  boolean hasCachedReaders() {
+    return cachedReaders > 0;
+  }
+
+  boolean hasCachedWriters() {
+    return cachedWriters > 0;
+  }
+
+  /** From now on {@link #confirm} does nothing. */
+  synchronized void distrust() {
+    neverCurrent = true;
+    current = false;
+  }
+
+  boolean isDistrusted() {
+    return neverCurrent;
+  }
+
+  /** One of the readers; null if there is none. */
+  synchronized @Nullable OpenFile reader() {
+    return readers.isEmpty() ? null : readers.get(0);
+  }
+
+  synchronized int readers() {
+    return readers.size();
+  }
+
+  synchronized void onSizeFollowed(long since) {
+    sizeFollowed = generation == since;
+  }
+
+  long generation() {
+    return generation;
+  }
+
+  boolean isCurrent() {
+    return current;
+  }
+
+  /**
+   * The kernel has dropped all pages under a lease. They are current from now on, unless a reader
+   * has to fail: the kernel would answer it without asking.
+   *
+   * @param since the generation from before the lease was checked
+   */
+  synchronized void confirm(long since) {
+    if (generation == since
+        && !current
+        && !neverCurrent
+        && readers.stream().allMatch(OpenFile::isUsable)) {
+      current = true;
+      misses = 0;
+    }
+  }
+
+  /** The pages may be stale from now on. Returns whether they were current. */
+  synchronized boolean revoke() {
+    boolean was = current;
+    generation = generation + 1;
+    current = false;
+    return was;
+  }
+
+  @Nullable Attributes told() {
+    return told;
+  }
+
+  /** Takes these attributes unless others, which may be newer, have come first. */
+  synchronized Attributes toldOr(Attributes attributes) {
+    if (told == null) {
+      told(attributes);
+    }
+    return Objects.requireNonNullElse(told, attributes);
+  }
+
+  synchronized void told(Attributes attributes) {
+    told = readers.isEmpty() ? null : attributes;
+  }
+
+  /**
+   * Counts a small read of pages. Returns the count, which begins when the pages become current.
+   */
+  synchronized int missed() {
+    return ++misses;
+  }
+
+  synchronized void forgetMisses() {
+    misses = 0;
+  }
+}

@@ -1,0 +1,61 @@
+package io.regionfs.fuse.cache.pages;
+
+import io.regionfs.model.InodeId;
+import java.util.Collection;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLongArray;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The files that are open through this node, and the closed ones of which the kernel has current
+ * pages. The pages of any other file count as stale. Safe for use by many threads.
+ */
+final class CachedFiles {
+  /** As many as the node has leases for: one for every 8 KiB of a small heap. */
+  private static final long MOST = Math.min(200_000, Runtime.getRuntime().maxMemory() >> 13);
+
+  private static final int MOST_STREAMED = 1024;
+
+  private final ConcurrentHashMap<InodeId, CachedFile> files = new ConcurrentHashMap<>();
+
+  /** Files that were overwritten in large pieces. The last bits of a number are its index. */
+  private final AtomicLongArray streamed = new AtomicLongArray(MOST_STREAMED);
+
+  /** The file was overwritten in large pieces, for which the page cache only costs a copy. */
+  void streamed(InodeId inode) {
+    streamed.set(Math.floorMod(inode.value(), MOST_STREAMED), inode.value());
+  }
+
+  boolean wasStreamed(InodeId inode) {
+    return streamed.get(Math.floorMod(inode.value(), MOST_STREAMED)) == inode.value();
+  }
+
+  @Nullable CachedFile find(InodeId inode) {
+    return files.get(inode);
+  }
+
+  Collection<CachedFile> all() {
+    return files.values();
+  }
+
+  CachedFile open(InodeId inode, boolean write, int thread) {
+    return files.compute(
+        inode,
+        (id, known) -> {
+          CachedFile file = known == null ? new CachedFile(id) : known;
+          file.opened(write, thread);
+          return file;
+        });
+  }
+
+  void close(CachedFile file, boolean write) {
+    file.closed(write);
+    if (!file.isCurrent() || files.mappingCount() > MOST) {
+      removeIfClosed(file.inode);
+    }
+  }
+
+  void removeIfClosed(InodeId inode) {
+    files.computeIfPresent(inode, (id, file) -> file.isOpen() ? file : null);
+  }
+}

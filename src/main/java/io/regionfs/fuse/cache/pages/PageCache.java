@@ -1,0 +1,551 @@
+package io.regionfs.fuse.cache.pages;
+
+import io.regionfs.fs.FileSystem;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.fuse.cache.notices.PageInvalidator;
+import io.regionfs.fuse.cache.own.KernelInodes;
+import io.regionfs.fuse.cache.own.OwnCalls;
+import io.regionfs.fuse.protocol.Reply;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.LibC;
+import io.regionfs.restart.HandleRecords;
+import io.regionfs.threads.DaemonThreads;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lets the kernel answer reads from its page cache, and never with stale bytes (decision 44).
+ *
+ * <p>A file's pages are <em>current</em> if the kernel has read all of them under a lease that has
+ * not ended since, and this host has not written the file since. An open under a lease is
+ * <em>cached</em>; it keeps the pages if they are current. Before each read through a cached
+ * descriptor, the kernel asks for the attributes unless it has valid ones. So one rule is enough:
+ *
+ * <p><b>While a file has cached descriptors, the kernel has valid attributes only if the pages are
+ * current. Otherwise the node drops the pages before it answers the GETATTR of a read.</b>
+ *
+ * <p>Attributes are valid no longer than the lease, so the rule also holds if the node is stopped
+ * or cut off.
+ *
+ * <p>Before Linux 6.6, only cached descriptors can have shared mappings. There every open that can
+ * read is cached, with or without a lease, and the same rule keeps its reads right. Those kernels
+ * also ignore the pages when a direct descriptor reads or writes, so the node drops them.
+ *
+ * <p>Safe for use by many threads.
+ */
+public final class PageCache {
+
+  private static final long NO_GENERATION = -1;
+  private static final long STREAMED_BYTES = 16 << 20;
+
+  private final FileSystem fileSystem;
+  private final PageInvalidator kernel;
+  private final Consumer<InodeId> dropAttributes;
+  private final CachedFiles files = new CachedFiles();
+  private final ExecutorService threads =
+      Executors.newCachedThreadPool(DaemonThreads.numbered("fuse-pages"));
+  private final SizeGrowth growth;
+  private final AnsweredSizes sizes;
+  private final Revalidation revalidation;
+  private final UnleasedFiles unleased;
+  private final Prefetcher prefetcher = new Prefetcher();
+  private final LongAdder hits = new LongAdder();
+  private final LongAdder misses = new LongAdder();
+  private final LongAdder recalls = new LongAdder();
+  private volatile @Nullable KernelInodes inodes;
+  private volatile boolean enabled;
+  private volatile boolean mapsDirectFiles = true;
+
+  /**
+   * @param hits cached opens that found the pages of an earlier one current
+   * @param misses cached opens that began without pages
+   * @param recalls how often the current pages of a file were lost with their lease
+   */
+  public record Counts(boolean enabled, long hits, long misses, long recalls) {}
+
+  public PageCache(
+      FileSystem fileSystem,
+      PageInvalidator kernel,
+      OwnCalls ownCalls,
+      Consumer<InodeId> dropAttributes) {
+    this.fileSystem = fileSystem;
+    this.kernel = kernel;
+    this.dropAttributes = dropAttributes;
+    this.growth = new SizeGrowth(kernel, threads);
+    ImposedAttributes imposed = new ImposedAttributes(kernel, growth, ownCalls, threads);
+    this.revalidation = new Revalidation(fileSystem, kernel, growth, imposed);
+    this.sizes = new AnsweredSizes(files, kernel, growth, imposed, revalidation);
+    this.unleased = new UnleasedFiles(fileSystem, kernel, revalidation, threads);
+  }
+
+  /**
+   * Called before the first request. If any descriptor may be cached, the kernel has agreed to
+   * check the attributes before each read.
+   *
+   * @param underLeases whether pages can be current
+   * @param kernelMapsDirectFiles whether direct descriptors can have shared mappings
+   */
+  public void configure(boolean underLeases, boolean kernelMapsDirectFiles) {
+    enabled = underLeases;
+    mapsDirectFiles = kernelMapsDirectFiles;
+  }
+
+  public void mounted(KernelInodes ofTheMount) {
+    inodes = ofTheMount;
+  }
+
+  public AnsweredSizes sizes() {
+    return sizes;
+  }
+
+  public Counts counts() {
+    return new Counts(enabled, hits.sum(), misses.sum(), recalls.sum());
+  }
+
+  /**
+   * Decides how the kernel uses a file that is not passed through.
+   *
+   * @param flags of open(2)
+   * @param created the attributes in the answer to CREATE; null for an OPEN
+   * @return the caller closes it, before the file
+   */
+  public Descriptor open(
+      InodeId inode, OpenFile file, int flags, @Nullable Attributes created, int thread) {
+
+    boolean write = (flags & LibC.O_ACCMODE) != 0;
+    Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, write);
+    if ((flags & LibC.O_WRONLY) == 0) {
+      descriptor.state.mappable = true;
+    }
+    if ((flags & LibC.O_TRUNC) != 0) {
+      descriptor.onChanged();
+    }
+    try {
+      if (!mapsDirectFiles && isMappable(flags)) {
+        descriptor.beginMappable(created);
+      } else {
+        descriptor.begin(
+            !enabled || created != null || isDirect(flags) || (write && files.wasStreamed(inode)));
+      }
+    } catch (RuntimeException e) {
+      descriptor.close();
+      throw e;
+    }
+    return descriptor;
+  }
+
+  /**
+   * As {@link #open}, for a file that the kernel has opened through an earlier process. Its pages
+   * are not current.
+   */
+  public Descriptor resume(HandleRecords.File known, OpenFile file) {
+
+    Descriptor descriptor =
+        new Descriptor(
+            files.open(known.inode(), known.isWritten(), known.thread()), file, known.isWritten());
+    descriptor.state.onInherited();
+    descriptor.cached = known.cached();
+    descriptor.reader =
+        known.cached() || (enabled && !known.isWritten() && !isDirect(known.flags()));
+    if (descriptor.cached) {
+      descriptor.state.addCachedReader(file, known.isWritten(), KernelSize.ANY, null);
+    } else if (descriptor.reader) {
+      descriptor.state.addDirectReader(file);
+    }
+    unleased.update(descriptor.state);
+    return descriptor;
+  }
+
+  /** Cached writes are split at pages, so appends stay direct. */
+  private static boolean isDirect(int flags) {
+    return (flags & (LibC.O_DIRECT | LibC.O_APPEND | LibC.O_TRUNC | LibC.O_WRONLY)) != 0;
+  }
+
+  /** Whether a mapping is possible, and matters more than atomic appends and O_DIRECT. */
+  private static boolean isMappable(int flags) {
+    int appending = (flags & LibC.O_ACCMODE) == 0 ? 0 : LibC.O_APPEND;
+    return (flags & (LibC.O_DIRECT | LibC.O_WRONLY | appending)) == 0;
+  }
+
+  /** One open file, as far as pages are concerned. */
+  public final class Descriptor {
+    private final CachedFile state;
+    private final OpenFile file;
+    private final boolean write;
+    private volatile boolean reader;
+    private boolean cached;
+    private boolean keepsPages;
+    private final LongAdder streamedBytes = new LongAdder();
+
+    /** The generation in which the kernel drops all pages to finish the open. */
+    private volatile long droppedIn = NO_GENERATION;
+
+    private Descriptor(CachedFile state, OpenFile file, boolean write) {
+      this.state = state;
+      this.file = file;
+      this.write = write;
+    }
+
+    private void begin(boolean direct) {
+      long generation = state.generation();
+      Attributes leased;
+      try {
+        leased = direct ? null : leasedAttributes();
+        if (leased != null && !fileSystem.isCacheable(leased)) {
+          return;
+        }
+      } catch (FsException e) {
+        if (e.errno() == Errno.EINTR) {
+          throw e;
+        }
+        return; // reads will report it
+      }
+      // Most files that are opened empty for writing are about to be filled.
+      cached =
+          leased != null
+              && !(write && leased.size() == 0)
+              && state.addCachedReader(file, write, leased, generation);
+      reader = cached || !(direct || write);
+      if (reader && !cached) {
+        state.addDirectReader(file);
+      }
+      begun(generation);
+    }
+
+    /** Makes the descriptor cached, also if its pages cannot be current. */
+    private void beginMappable(@Nullable Attributes created) {
+      long generation = state.generation();
+      Attributes known = created;
+      boolean leased = false;
+      try {
+        if (known == null) {
+          leased = fileSystem.leasedNanos(state.inode) > 0;
+          known = fileSystem.attributes(state.inode);
+        }
+        if (!enabled || fileSystem.changesUnderLeases(known)) {
+          state.distrust();
+        }
+      } catch (FsException e) {
+        if (e.errno() == Errno.EINTR) {
+          throw e;
+        }
+        state.distrust(); // reads will report it
+      }
+      // Without a lease, another host may have shortened the file since the kernel asked.
+      boolean exact = created != null || (leased && generation == state.generation());
+      state.addCachedReader(
+          file, write, known != null && exact ? known.size() : KernelSize.ANY, known);
+      cached = true;
+      reader = true;
+      begun(leased ? generation : NO_GENERATION);
+      if (!leased || !exact || state.isDistrusted()) {
+        dropAttributes.accept(state.inode);
+      }
+    }
+
+    /**
+     * @param generation from before the lease was checked, or none without a lease
+     */
+    private void begun(long generation) {
+      // Pages that were read while nobody could change them have no twins.
+      keepsPages = !write && revalidation.isTrusted(state);
+      if (cached && keepsPages) {
+        hits.increment();
+        file.markRead();
+      } else if (cached) {
+        misses.add(enabled ? 1 : 0);
+        droppedIn = generation;
+      }
+      if (reader) {
+        unleased.update(state);
+      }
+    }
+
+    /** Null without a lease. A writer gets one by asking, if it is the only one. */
+    private @Nullable Attributes leasedAttributes() {
+      Attributes found =
+          (write && !fileSystem.isHeld(state.inode)) || fileSystem.leasedNanos(state.inode) > 0
+              ? fileSystem.attributes(state.inode)
+              : null;
+      return fileSystem.leasedNanos(state.inode) > 0 ? found : null;
+    }
+
+    /** Whether reads go through the page cache. */
+    public boolean isCached() {
+      return cached;
+    }
+
+    /** Whether the open leaves the kernel's pages alone. */
+    public boolean keepsPages() {
+      return keepsPages;
+    }
+
+    /** Called for a request through this descriptor, which shows that the open is finished. */
+    public boolean isCurrent() {
+      long generation = droppedIn;
+      if (generation != NO_GENERATION) {
+        state.confirm(generation);
+        droppedIn = NO_GENERATION;
+      }
+      return revalidation.isTrusted(state);
+    }
+
+    /** Counts a read of current pages. After many small ones, the kernel reads the whole file. */
+    public void onMiss(int bytes) {
+      KernelInodes mounted = inodes;
+      if (mounted != null
+          && cached
+          && bytes <= Prefetcher.SMALL_READ_BYTES
+          && Prefetcher.isDue(state)) {
+        prefetcher.start(
+            mounted, state, () -> state.readers() > 1 && revalidation.isTrusted(state));
+      }
+    }
+
+    /**
+     * Called for the GETATTR of a read. If the pages are not current, drops them and returns
+     * attributes for an answer that the kernel will discard. Otherwise returns null.
+     */
+    public @Nullable Attributes beforeRead(int thread) {
+      if (!cached || isCurrent()) {
+        return null;
+      }
+      revalidation.beforeRead(state, file, thread);
+      unleased.willRead(state);
+      return state.told();
+    }
+
+    /**
+     * Answers a READ of pages. From then on a direct descriptor depends on the kernel's size, too.
+     */
+    public void readPages(PageRead read, Reply out) {
+      state.hasPages = true;
+      if (!reader && enabled) {
+        becomeReader();
+      }
+      if (!state.hasCachedWriters()) {
+        revalidation.readPages(state, file, read, out);
+        return;
+      }
+      state.reads.onBegun(read);
+      try {
+        revalidation.readPages(state, file, read, out);
+      } finally {
+        state.reads.onEnded(read);
+      }
+    }
+
+    private synchronized void becomeReader() {
+      if (!reader) {
+        reader = true;
+        state.addDirectReader(file);
+        unleased.update(state);
+      }
+    }
+
+    /** Has pages dropped soon that are not current, so that sendfile(2) does not find them. */
+    public void dropLater() {
+      if (cached) {
+        unleased.willRead(state);
+      }
+    }
+
+    /**
+     * Called before a read or write that does not go through the pages. Stores into mappings came
+     * earlier, so they have to reach the home first. Waits as {@link PageInvalidator#drop} does.
+     */
+    public void beforeDirect(long offset, long length) {
+      if (!mapsDirectFiles && !cached && state.hasCachedWriters()) {
+        file.dropPages(offset, length);
+      }
+    }
+
+    /** Called before the answer to such a write, so that mappings show its bytes. Waits too. */
+    public void afterDirectWrite(long offset, long length) {
+      if (state.hasPages) {
+        kernel.dropStale(state.inode.value(), offset, length);
+      }
+    }
+
+    /** Called first for a request that changes bytes. */
+    public void beforeChange() {
+      state.size.onInodeLocked();
+    }
+
+    /** Called before the answer to a change that ends here and holds no page. Waits too. */
+    public void beforeChanged(long end, int thread) {
+      growth.beforeAnswer(state, end, thread);
+    }
+
+    /** The same for fallocate(2). */
+    public void beforeAllocated(long end, int thread) {
+      growth.beforeResized(state, end, thread);
+    }
+
+    /** The same for a write through the pages. */
+    public void beforeWritten(long offset, long end, int thread, long request) {
+      state.hasPages = true;
+      growth.beforeWritten(state, offset, end, thread, request);
+    }
+
+    /** Called before the twins get the bytes of a write through the pages. Waits too. */
+    public void onWrittenAtHome(long offset, long end, int thread, long request) {
+      growth.dropReadMeanwhile(state, offset, end, thread, request);
+    }
+
+    /** Counts a large cached write. After many, the file's next opens for writing are direct. */
+    public void streamed(int bytes) {
+      streamedBytes.add(bytes);
+      if (streamedBytes.sum() >= STREAMED_BYTES) {
+        files.streamed(state.inode);
+      }
+    }
+
+    /** This host has changed bytes, or tried to. Does not wait. */
+    public void onChanged() {
+      if (state.revoke()) {
+        dropAttributes.accept(state.inode);
+      }
+    }
+
+    /** The thread is about to take or release a lock. */
+    public void locking(int thread) {
+      state.usedBy(thread);
+      if (!write) {
+        boolean unused = isCurrent(); // the lock need not drop what the open has dropped
+      }
+    }
+
+    /** A lock is granted. A mapping would raise SIGBUS or lose stores beyond an outdated size. */
+    public void onLocked(int thread) {
+      if (state.hasPages) {
+        boolean leased = fileSystem.leasedNanos(state.inode) > 0;
+        if (!leased || !state.sizeFollowed) {
+          long generation = state.generation();
+          sizes.followSize(state.inode, file, thread);
+          state.onSizeFollowed(leased ? generation : NO_GENERATION);
+        }
+      }
+    }
+
+    public void close() {
+      if (reader) {
+        state.revalidation.lock();
+        try {
+          state.removeReader(file, cached, write);
+        } finally {
+          state.revalidation.unlock();
+        }
+        unleased.update(state);
+      }
+      files.close(state, write);
+    }
+  }
+
+  /**
+   * Drops pages in another thread, and waits only for a moment. This is for a handler for whose
+   * answer the kernel may be waiting before it can drop the last of them.
+   */
+  public void dropSoon(Runnable drop) {
+    unleased.dropSoon(drop);
+  }
+
+  /** The kernel uses the file itself from now on, and changes it without a request. */
+  public void onPassed(InodeId inode) {
+    revoke(inode);
+  }
+
+  /**
+   * Whether the kernel may cache the attributes of a file that is being written. Under a lease,
+   * only its own requests change them.
+   */
+  public boolean isCurrent(InodeId inode) {
+    CachedFile file = files.find(inode);
+    return file != null && file.hasCachedReaders() && revalidation.isTrusted(file);
+  }
+
+  /** The rule of this class. The caller has checked the lease. */
+  public boolean allowsValidAttributes(InodeId inode) {
+    CachedFile file = files.find(inode);
+    return file == null || !file.hasCachedReaders() || file.isCurrent();
+  }
+
+  /** See {@link FileSystem.ForgetListener#needsRefresh}. */
+  public boolean needsRefresh(InodeId inode) {
+    CachedFile file = files.find(inode);
+    KernelInodes mounted = inodes;
+    if (file == null || mounted == null || !revalidation.isTrusted(file)) {
+      return true;
+    }
+    if (!file.isWritable()) {
+      return false;
+    }
+    List<Integer> users = file.users();
+    return users.isEmpty() || users.stream().anyMatch(user -> mounted.mayBeMappedBy(user, inode));
+  }
+
+  /**
+   * The lease on an inode has ended. Called before the kernel drops the attributes.
+   *
+   * @return the file if cached descriptors still reach its pages; otherwise null
+   */
+  private @Nullable CachedFile revoke(@Nullable CachedFile file) {
+    if (file == null) {
+      return null;
+    }
+    boolean wasCurrent = file.revoke();
+    file.sizeFollowed = false;
+    recalls.add(wasCurrent ? 1 : 0);
+    unleased.revoked(file);
+    files.removeIfClosed(file.inode);
+    return wasCurrent && file.hasCachedReaders() ? file : null;
+  }
+
+  /** The lease has ended because of this node's own command. Does not wait. */
+  public void revoke(InodeId inode) {
+    CachedFile open = revoke(files.find(inode));
+    if (open != null) {
+      unleased.willRead(open);
+    }
+  }
+
+  /** The lease has ended, and another host may write the file next. Waits for a moment at most. */
+  public void recall(InodeId inode) {
+    CachedFile open = revoke(files.find(inode));
+    if (open != null) {
+      unleased.drop(List.of(open));
+    }
+  }
+
+  /** As {@link #recall}, for all files. */
+  public void recallAll() {
+    List<CachedFile> open = new ArrayList<>();
+    for (CachedFile file : files.all()) {
+      if (revoke(file) != null) {
+        open.add(file);
+      }
+    }
+    if (!open.isEmpty()) {
+      unleased.drop(open);
+    }
+  }
+
+  /** The kernel has forgotten the inode, and with it the pages. */
+  public void forgotten(InodeId inode) {
+    files.removeIfClosed(inode);
+  }
+
+  public void close() {
+    unleased.close();
+    threads.shutdownNow();
+    inodes = null;
+  }
+}

@@ -1,0 +1,28 @@
+package io.regionfs.fuse.cache.pages;
+
+import io.regionfs.posix.Memory;
+
+/**
+ * A READ request that fills pages of the kernel.
+ *
+ * @param request its number; the kernel counts them up
+ */
+public record PageRead(long offset, int length, int thread, long request) {
+  long end() {
+    return offset + length;
+  }
+
+  boolean overlaps(long from, long to) {
+    return offset < to && from < end();
+  }
+
+  /** Whether the kernel hides a failure, and asks again for each page that a program needs. */
+  boolean isReadAhead() {
+    return length > Memory.pageBytes();
+  }
+
+  /** Whether an answer of so many bytes would leave a page that is all padding. */
+  boolean leavesEmptyPage(int count) {
+    return length - count >= Memory.pageBytes();
+  }
+}

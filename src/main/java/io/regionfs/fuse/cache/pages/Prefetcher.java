@@ -1,0 +1,90 @@
+package io.regionfs.fuse.cache.pages;
+
+import io.regionfs.fuse.cache.own.KernelInodes;
+import io.regionfs.fuse.cache.own.OwnDescriptors;
+import io.regionfs.model.Attributes;
+import io.regionfs.posix.Architecture;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import io.regionfs.threads.DaemonThreads;
+import java.util.concurrent.Semaphore;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Has the kernel read a whole file that programs read at random, as a database does. A small read
+ * takes about as long as 128 KiB do in sequence. So this begins when the small reads have cost a
+ * quarter of what the whole file will. Thread-safe.
+ */
+final class Prefetcher {
+  /** Larger reads are the kernel's own read-ahead. */
+  static final int SMALL_READ_BYTES = 16 << 10;
+
+  private static final long BYTES_PER_MISS = 512 << 10;
+  private static final int LEAST_MISSES = 32;
+  private static final long MOST_BYTES = 1L << 30;
+
+  /** Pages of a file that is open for writing have twins, whose memory is limited. */
+  private static final long MOST_WRITABLE_BYTES = 192 << 20;
+
+  private static final long PIECE_BYTES = 1 << 20;
+  private static final int PIECES_IN_FLIGHT = 2;
+  private static final long READAHEAD = Architecture.choose(187, 213);
+  private static final long PREAD = Architecture.choose(17, 67);
+
+  private final Semaphore running = new Semaphore(2);
+
+  /** Counts a small read. Returns true when the whole file has just become worth reading. */
+  static boolean isDue(CachedFile file) {
+    Attributes known = file.told();
+    if (known != null && known.isSealed()) {
+      return false; // its cached replica decides what is worth fetching
+    }
+    long size = file.size.most();
+    return file.missed() == Math.max(LEAST_MISSES, size / BYTES_PER_MISS)
+        && size <= (file.isWritable() ? MOST_WRITABLE_BYTES : MOST_BYTES);
+  }
+
+  /** Reads the file in another thread, for as long as it is wanted. */
+  void start(KernelInodes inodes, CachedFile file, BooleanSupplier wanted) {
+    if (running.tryAcquire()) {
+      DaemonThreads.start(
+          () -> {
+            try {
+              inodes.descriptors.whileOpen(() -> read(inodes, file, wanted));
+            } finally {
+              running.release();
+              file.forgetMisses(); // further ones show that the kernel has dropped the pages
+            }
+          },
+          "fuse-prefetch");
+    } else {
+      file.forgetMisses();
+    }
+  }
+
+  private static void read(KernelInodes inodes, CachedFile file, BooleanSupplier wanted) {
+    int path = inodes.openFile(file.inode);
+    if (path < 0) {
+      return;
+    }
+    OwnDescriptors descriptors = inodes.descriptors;
+    int descriptor = descriptors.open(descriptors.pathOf(path), LibC.O_RDONLY);
+    descriptors.close(path);
+    if (descriptor < 0) {
+      return;
+    }
+    long oneByte = Memory.allocate(1);
+    try {
+      for (long at = 0; at < file.size.most() && wanted.getAsBoolean(); at += PIECE_BYTES) {
+        long unused = descriptors.call(READAHEAD, descriptor, at, PIECE_BYTES, 0);
+        long earlier = at - (PIECES_IN_FLIGHT - 1) * PIECE_BYTES;
+        if (earlier >= 0 && descriptors.call(PREAD, descriptor, oneByte, 1, earlier) < 0) {
+          return;
+        }
+      }
+    } finally {
+      Memory.free(oneByte);
+      descriptors.close(descriptor);
+    }
+  }
+}

@@ -1,0 +1,58 @@
+package io.regionfs.fuse.cache.pages;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The READs of a file's pages since its last write through the pages. The kernel unlocks a page
+ * before it sends the WRITE. If the page is dropped then, another thread can fill it with the old
+ * bytes. Thread-safe.
+ */
+final class RecentReads {
+  private static final int MOST = 32;
+
+  @GuardedBy("this")
+  private final List<PageRead> recent = new ArrayList<>(0);
+
+  @GuardedBy("this")
+  private final List<PageRead> running = new ArrayList<>(0);
+
+  @GuardedBy("this")
+  private boolean incomplete;
+
+  synchronized void onBegun(PageRead read) {
+    running.add(read);
+    if (recent.size() == MOST) {
+      recent.remove(0);
+      incomplete = true;
+    }
+    recent.add(read);
+  }
+
+  synchronized void onEnded(PageRead read) {
+    running.remove(read);
+  }
+
+  /** Whether another thread may have read a page of this range. */
+  synchronized boolean mayOverlap(long from, long to, int thread) {
+    for (PageRead read : recent) {
+      if (read.overlaps(from, to) && (thread == 0 || read.thread() != thread)) {
+        return true;
+      }
+    }
+    return incomplete;
+  }
+
+  /** Whether a READ shows that this request does not hold the page with this byte. */
+  synchronized boolean isReadDuring(long request, long offset) {
+    return running.stream().anyMatch(read -> read.overlaps(offset, offset + 1))
+        || recent.stream()
+            .anyMatch(read -> read.request() > request && read.overlaps(offset, offset + 1));
+  }
+
+  synchronized void clear() {
+    recent.clear();
+    incomplete = false;
+  }
+}

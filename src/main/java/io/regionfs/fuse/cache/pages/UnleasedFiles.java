@@ -1,0 +1,233 @@
+package io.regionfs.fuse.cache.pages;
+
+import io.regionfs.fs.FileSystem;
+import io.regionfs.fuse.cache.notices.PageInvalidator;
+import io.regionfs.model.FsException;
+import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Looks after files that are open for reading while this node has no lease on them. Threads of this
+ * class ask for the lease again. Until then they keep the kernel's size close to the home's and
+ * drop pages that reads have left. This is for sendfile(2), splice(2), copy_file_range(2) and
+ * asynchronous reads: the kernel answers these from what it has, without a GETATTR.
+ */
+final class UnleasedFiles implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(UnleasedFiles.class);
+
+  /** The pause between two looks at a file. It doubles while nothing happens to the file. */
+  private static final long SHORTEST_NANOS = Duration.ofMillis(50).toNanos();
+
+  private static final long LONGEST_NANOS = Duration.ofSeconds(1).toNanos();
+
+  /** How often the lease is asked for. */
+  private static final long ASKING_NANOS = Duration.ofMillis(250).toNanos();
+
+  /** How long the answer to a recall waits for the kernel to drop pages. */
+  private static final long DROP_NANOS = Duration.ofMillis(250).toNanos();
+
+  /** So many looks may wait for hosts that are away. Further files have to wait. */
+  private static final int MOST_LOOKS = 8;
+
+  private final FileSystem fileSystem;
+  private final PageInvalidator kernel;
+  private final Revalidation revalidation;
+  private final Map<CachedFile, Watch> watches = new ConcurrentHashMap<>();
+  private final AtomicBoolean ticking = new AtomicBoolean();
+  private final AtomicInteger looks = new AtomicInteger();
+  private final ScheduledThreadPoolExecutor clock =
+      new ScheduledThreadPoolExecutor(1, DaemonThreads.named("fuse-unleased"));
+  private final ExecutorService threads;
+
+  /** The last drop that took too long. While it lasts, no other one is awaited. */
+  private volatile Future<?> late = CompletableFuture.completedFuture(null);
+
+  private static final class Watch {
+    /** The kernel may have a size or pages from a time without a lease. */
+    volatile boolean unsettled;
+
+    volatile boolean hasPages;
+    volatile boolean looking;
+    volatile long pauseNanos = SHORTEST_NANOS;
+    volatile long due = System.nanoTime();
+    volatile long askedAt = due;
+
+    void stir() {
+      unsettled = true;
+      pauseNanos = SHORTEST_NANOS;
+      due = System.nanoTime();
+    }
+  }
+
+  UnleasedFiles(
+      FileSystem fileSystem,
+      PageInvalidator kernel,
+      Revalidation revalidation,
+      ExecutorService threads) {
+    this.threads = threads;
+    this.fileSystem = fileSystem;
+    this.kernel = kernel;
+    this.revalidation = revalidation;
+    clock.setKeepAliveTime(10, TimeUnit.SECONDS);
+    clock.allowCoreThreadTimeOut(true);
+  }
+
+  /** The file has got a reader, or lost one. */
+  void update(CachedFile file) {
+    watches.compute(
+        file, (key, known) -> file.readers() == 0 ? null : known == null ? new Watch() : known);
+    tickLater();
+  }
+
+  /** A read is about to leave pages that are not current. */
+  void willRead(CachedFile file) {
+    Watch watch = watches.get(file);
+    if (watch != null) {
+      watch.hasPages = true;
+      watch.stir();
+    }
+  }
+
+  /** The lease on the file has ended. */
+  void revoked(CachedFile file) {
+    Watch watch = watches.get(file);
+    if (watch != null) {
+      watch.stir();
+    }
+  }
+
+  /**
+   * Drops the pages of files before another host changes them. The wait is short, because the
+   * kernel may be waiting for a home, and the recall has to be answered.
+   */
+  void drop(List<CachedFile> files) {
+    dropSoon(() -> files.forEach(this::drop));
+  }
+
+  /** Runs the work in another thread, and waits for it for a moment. */
+  void dropSoon(Runnable drop) {
+    try {
+      Future<?> dropped = threads.submit(drop);
+      try {
+        if (late.isDone()) {
+          dropped.get(DROP_NANOS, TimeUnit.NANOSECONDS);
+        }
+      } catch (TimeoutException e) {
+        late = dropped;
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (RejectedExecutionException | ExecutionException e) {
+      LOG.debug("Pages were not dropped", e);
+    }
+  }
+
+  private void drop(CachedFile file) {
+    Watch watch = watches.get(file);
+    try {
+      if (watch != null) {
+        watch.hasPages = true;
+        follow(file, watch);
+      }
+    } catch (FsException e) {
+      LOG.debug("The pages of inode {} stay: {}", file.inode, e.getMessage());
+    }
+  }
+
+  private void tickLater() {
+    if (!watches.isEmpty() && !ticking.get() && ticking.compareAndSet(false, true)) {
+      try {
+        var unused = clock.schedule(this::tick, SHORTEST_NANOS, TimeUnit.NANOSECONDS);
+      } catch (RejectedExecutionException e) {
+        LOG.debug("The mount ends", e);
+      }
+    }
+  }
+
+  private void tick() {
+    long now = System.nanoTime();
+    watches.forEach(
+        (file, watch) -> {
+          if (now - watch.due >= 0 && !watch.looking) {
+            lookIfNeeded(file, watch, now);
+          }
+        });
+    ticking.set(false);
+    tickLater();
+  }
+
+  private void lookIfNeeded(CachedFile file, Watch watch, long now) {
+    long leased = fileSystem.leasedNanos(file.inode);
+    if (leased > 0 && !watch.unsettled) {
+      watch.due = now + leased;
+      if (watch.unsettled) {
+        watch.due = now; // revoked meanwhile
+      }
+    } else if (looks.get() < MOST_LOOKS) {
+      looks.incrementAndGet();
+      watch.looking = true;
+      threads.execute(() -> look(file, watch));
+    }
+  }
+
+  private void look(CachedFile file, Watch watch) {
+    try {
+      watch.pauseNanos = Math.min(LONGEST_NANOS, 2 * watch.pauseNanos);
+      watch.due = System.nanoTime() + watch.pauseNanos;
+      watch.unsettled = false;
+      boolean leased = fileSystem.leasedNanos(file.inode) > 0;
+      if (!leased) {
+        watch.unsettled = true;
+        watch.hasPages |= file.revoke(); // it has expired
+      }
+      try {
+        if (!revalidation.isTrusted(file)) {
+          follow(file, watch);
+        }
+      } finally {
+        if (!leased && System.nanoTime() - watch.askedAt > ASKING_NANOS) {
+          watch.askedAt = System.nanoTime();
+          var unused = fileSystem.attributes(file.inode);
+        }
+      }
+    } catch (FsException e) {
+      LOG.debug("Inode {} cannot be looked at: {}", file.inode, e.getMessage());
+    } finally {
+      watch.looking = false;
+      looks.decrementAndGet();
+    }
+  }
+
+  /** Pages stay if the home does not answer, because they could not be read again. */
+  private void follow(CachedFile file, Watch watch) {
+    long known = file.size.most();
+    revalidation.beforeAttributes(file, null, 0);
+    if (file.size.most() != known) {
+      watch.stir();
+    }
+    if (watch.hasPages) {
+      watch.hasPages = false;
+      file.size.dropAll(() -> kernel.drop(file.inode.value(), 0, Long.MAX_VALUE));
+    }
+  }
+
+  @Override
+  public void close() {
+    clock.shutdownNow();
+  }
+}
