@@ -3,7 +3,6 @@ package io.regionfs.fs;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
-import io.regionfs.fs.pages.InodePages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
@@ -54,15 +53,11 @@ final class FileAttributes {
    * replaced by the home's values.
    */
   Attributes merged(Attributes committed) {
-    InodePages before = inodes.pages(committed.inode());
-    long writes = before == null ? 0 : before.writes();
+
     Attributes current = atHome(committed);
     Attributes merged = current != null ? current : withoutHome(committed);
     inodes.sizeOutdated(committed.inode(), current == null);
-    InodePages pages = inodes.pages(committed.inode());
-    if (pages != null) {
-      pages.sizeTold(merged.size(), writes);
-    }
+
     return inodes.withAccessTime(merged);
   }
 

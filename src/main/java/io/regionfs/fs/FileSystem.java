@@ -211,6 +211,14 @@ public interface FileSystem {
   /** A buffer for reads and writes; the caller closes it. */
   TransferBuffer newBuffer(int bytes);
 
+  /** The kernel may zero these bytes in its pages, and drops those later. Does not wait. */
+  default void onPagesMayBeZeroed(InodeId inode, long from, long to) {}
+
+  /** Whether it is known that only appends have changed the file since its pages were read. */
+  default boolean isOnlyAppendedTo(InodeId inode) {
+    return false;
+  }
+
   /**
    * For how long from now the kernel may keep the attributes of an inode without asking, in
    * nanoseconds. For a directory, this includes its names and the knowledge that a name does not

@@ -146,7 +146,7 @@ final class RegionFile implements OpenFile {
       } else {
         locks.write(() -> region.write(offset, source, position, length));
       }
-      hold.inode().pages().onWritten();
+
     } catch (FsException e) {
       throw explained(e);
     }
@@ -225,10 +225,7 @@ final class RegionFile implements OpenFile {
     locks.requireKept();
     Region region = regionIfWritten();
     try {
-      long writes = hold.inode().pages().writes();
-      RegionStat stat = region == null ? EMPTY : region.stat();
-      hold.inode().pages().sizeTold(stat.size(), writes);
-      return stat;
+      return region == null ? EMPTY : region.stat();
     } catch (FsException e) {
       throw explained(e);
     }

@@ -351,6 +351,14 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
   }
 
+  @Override
+  public void onPagesMayBeZeroed(InodeId inode, long from, long to) {
+    InodePages pages = inodes.pages(inode);
+    if (pages != null) {
+      pages.mayBeZeroed(from, to);
+    }
+  }
+
   /** What keeps the twins of mapped pages. */
   public TwinEvictor twins() {
     return evictor;

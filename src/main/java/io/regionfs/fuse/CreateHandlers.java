@@ -85,7 +85,7 @@ final class CreateHandlers {
       }
       return false;
     }
-    files.sendCreated(in, out, null, KernelCaches.NOT_LEASED, new FileSystem.Created(found, file));
+    files.sendExisting(in, out, found.inode(), file);
     return true;
   }
 

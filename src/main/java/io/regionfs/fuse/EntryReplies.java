@@ -84,6 +84,14 @@ final class EntryReplies {
     finish(grant, found.inode(), now, () -> out.send(Entry.END));
   }
 
+  /** As {@link #send}, for a further name of a file. The kernel gets exactly these attributes. */
+  void sendLinked(Reply out, InodeId directory, Name name, long mark, Attributes file) {
+    long now = caches.now();
+    NameGrant grant = keepName(directory, name, file, caches.lookedUp(file.inode(), file), mark, 0);
+    AttributeWriter.entry(out, file, grant.nanos(), 0);
+    finish(grant, file.inode(), now, () -> out.send(Entry.END));
+  }
+
   /** As {@link #send}, for a file that was made and opened by the same request. */
   void sendCreated(
       Reply out,

@@ -6,7 +6,8 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.cache.pages.PageCache;
-import io.regionfs.fuse.cache.pages.PageRead;
+import io.regionfs.fuse.cache.pages.PageRequest;
+import io.regionfs.fuse.cache.pages.SizeKeeper;
 import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout;
@@ -83,10 +84,8 @@ final class FileHandlers implements AutoCloseable {
       @Nullable BackingFile backing,
       DirectSplices.Pages pages,
       PageCache.@Nullable Descriptor cache) {
-    void beforeChange() {
-      if (cache != null) {
-        cache.beforeChange();
-      }
+    @Nullable SizeKeeper beforeChange(int thread, boolean throughPages) {
+      return cache == null ? null : cache.beforeChange(thread, throughPages);
     }
 
     void onChanged() {
@@ -148,6 +147,31 @@ final class FileHandlers implements AutoCloseable {
         : null;
   }
 
+  /** Answers CREATE with a file that existed. The kernel takes its size, and may have its pages. */
+  void sendExisting(Request in, Reply out, InodeId inode, OpenFile file) {
+    caches
+        .pageCache()
+        .sizes()
+        .set(
+            inode,
+            false,
+            false,
+            in.thread(),
+            () -> attributesOrClose(inode, file),
+            now ->
+                sendCreated(
+                    in, out, null, KernelCaches.NOT_LEASED, new FileSystem.Created(now, file)));
+  }
+
+  private Attributes attributesOrClose(InodeId inode, OpenFile file) {
+    try {
+      return fileSystem.attributes(inode);
+    } catch (RuntimeException e) {
+      file.closeAfter(e);
+      throw e;
+    }
+  }
+
   /** Answers CREATE or TMPFILE with an open file. */
   void sendCreated(
       Request in, Reply out, @Nullable Name name, long mark, FileSystem.Created created) {
@@ -190,7 +214,7 @@ final class FileHandlers implements AutoCloseable {
 
   private static int served(Opened opened) {
     PageCache.Descriptor cache = opened.cache;
-    boolean keepsPages = opened.file.keepsPages() || (cache != null && cache.keepsPages());
+    boolean keepsPages = cache == null ? opened.file.keepsPages() : cache.keepsPages();
     return (cache != null && cache.isCached() ? 0 : SERVED)
         | (keepsPages ? ReplyLayout.Open.KEEP_CACHE : 0);
   }
@@ -315,13 +339,13 @@ final class FileHandlers implements AutoCloseable {
       file.read(offset, length, out.staging(), out);
     } else if (opened.cache != null && opened.cache.isCurrent()) {
       opened.cache.onMiss(length);
-      opened.cache.readPages(new PageRead(offset, length, in.thread(), in.number()), out);
+      opened.cache.readPages(new PageRequest(offset, length, in.thread(), in.number()), out);
     } else {
       boolean spliced = splices.begin(in, opened.pages);
       if (opened.cache == null) {
         file.readPages(offset, length, out.staging(), out);
       } else {
-        opened.cache.readPages(new PageRead(offset, length, in.thread(), in.number()), out);
+        opened.cache.readPages(new PageRequest(offset, length, in.thread(), in.number()), out);
         if (opened.pages.areUnmapped()) {
           opened.cache.dropLater();
         }
@@ -341,15 +365,20 @@ final class FileHandlers implements AutoCloseable {
     int flags = in.int32(Write.WRITE_FLAGS);
     if ((flags & Write.FROM_CACHE) != 0) {
       writePages(in, opened, offset, length);
+      sendWritten(out, length);
     } else {
-      whileChanging(opened, () -> write(in, opened, offset, length));
+      whileChanging(
+          opened, () -> write(in, opened, offset, length, () -> sendWritten(out, length)));
     }
-    out.int64(ReplyLayout.Write.SIZE, length);
-    out.send(ReplyLayout.Write.END);
     if (length > MOST_KEPT_WRITE_BYTES && opened.cache != null && wentThroughPages(opened, flags)) {
       opened.cache.streamed(length);
       opened.file.dropPages(offset, length); // nobody waits for this thread any more
     }
+  }
+
+  private static void sendWritten(Reply out, long length) {
+    out.int64(ReplyLayout.Write.SIZE, length);
+    out.send(ReplyLayout.Write.END);
   }
 
   private void whileChanging(Opened opened, Runnable request) {
@@ -372,25 +401,25 @@ final class FileHandlers implements AutoCloseable {
         && (writeFlags & (Write.FROM_CACHE | Write.HAS_LOCK_OWNER)) == 0;
   }
 
-  private void write(Request in, Opened opened, long offset, int length) {
+  private void write(Request in, Opened opened, long offset, int length, Runnable answer) {
     OpenFile file = opened.file;
     failedWrites.usedWith(in.int64(Handle.HANDLE), in.int32(Write.OPEN_FLAGS));
     boolean written = false;
     boolean append = (in.int32(Write.OPEN_FLAGS) & LibC.O_APPEND) != 0;
     long reach = append ? Long.MAX_VALUE - offset : length; // other hosts may have appended
     boolean throughPages = wentThroughPages(opened, in.int32(Write.WRITE_FLAGS));
-    opened.beforeChange();
+    PageRequest range = new PageRequest(offset, length, in.thread(), in.number());
+    SizeKeeper size = opened.beforeChange(in.thread(), throughPages);
+    if (size != null && throughPages) {
+      size.beforeCachedWrite(range);
+    }
     opened.beforeDirect(offset, reach);
     try {
       boolean killsSetId = (in.int32(Write.WRITE_FLAGS) & Write.KILL_SET_ID) != 0;
       file.kill(killsSetId ? Kill.ALL : Kill.CAPABILITY, in.caller());
       file.write(offset, in.buffer(), in.inBuffer(Write.DATA), length, append);
       written = true;
-      if (throughPages && opened.cache != null) {
-        opened.cache.onWrittenAtHome(offset, offset + length, in.thread(), in.number());
-        boolean kept = length <= MOST_KEPT_WRITE_BYTES;
-        file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length, kept);
-      }
+
     } finally {
       opened.onChanged();
       if (!throughPages) {
@@ -405,10 +434,16 @@ final class FileHandlers implements AutoCloseable {
         caches.pageCache().dropSoon(() -> file.dropPages(offset, length));
       }
     }
-    if (opened.cache != null && throughPages) {
-      opened.cache.beforeWritten(offset, offset + length, in.thread(), in.number());
-    } else if (opened.cache != null) {
-      opened.cache.beforeChanged(offset + length, in.thread());
+    if (size == null) {
+      answer.run();
+    } else if (throughPages) {
+      boolean kept = length <= MOST_KEPT_WRITE_BYTES;
+      size.answerCachedWrite(
+          range,
+          () -> file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length, kept),
+          answer);
+    } else {
+      size.answerWrite(offset + length, in.thread(), answer);
     }
   }
 
@@ -432,25 +467,25 @@ final class FileHandlers implements AutoCloseable {
 
   void fallocate(Request in, Reply out) {
     Opened opened = files.get(in.int64(Handle.HANDLE));
-    whileChanging(opened, () -> fallocate(in, opened));
-    out.send();
+    whileChanging(opened, () -> fallocate(in, out, opened));
   }
 
-  private static void fallocate(Request in, Opened opened) {
+  private static void fallocate(Request in, Reply out, Opened opened) {
     FallocateMode mode = mode(in.int32(Fallocate.MODE));
     long offset = in.offset(Fallocate.OFFSET);
     long length = in.offset(Fallocate.LENGTH);
     checkEnd(offset, length);
-    opened.beforeChange();
+    SizeKeeper size = opened.beforeChange(in.thread(), false);
     killForCaller(in, opened.file);
     try {
       opened.file.allocate(mode, offset, length);
     } finally {
       opened.onChanged();
     }
-    if (opened.cache != null
-        && (mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE)) {
-      opened.cache.beforeAllocated(offset + length, in.thread());
+    if (size != null && (mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE)) {
+      size.answerAllocation(offset + length, in.thread(), out::send);
+    } else {
+      out.send();
     }
   }
 
@@ -475,7 +510,6 @@ final class FileHandlers implements AutoCloseable {
       throw new FsException(Errno.EOPNOTSUPP, "the kernel, which uses both, copies faster");
     }
     whileChanging(target, () -> copy(in, out, source, target));
-    out.send(ReplyLayout.Write.END);
   }
 
   private static void copy(Request in, Reply out, Opened source, Opened target) {
@@ -486,17 +520,18 @@ final class FileHandlers implements AutoCloseable {
       throw new FsException(Errno.EINVAL, "copy_file_range has no flags");
     }
     killForCaller(in, target.file);
-    target.beforeChange();
+    SizeKeeper size = target.beforeChange(in.thread(), false);
     long copied;
     try {
       copied = target.file.copyFrom(source.file, from, to, length, out.staging());
     } finally {
       target.onChanged();
     }
-    if (target.cache != null && copied > 0) {
-      target.cache.beforeChanged(to + copied, in.thread());
+    if (size != null && copied > 0) {
+      size.answerWrite(to + copied, in.thread(), () -> sendWritten(out, copied));
+    } else {
+      sendWritten(out, copied);
     }
-    out.int64(ReplyLayout.Write.SIZE, copied);
   }
 
   /**

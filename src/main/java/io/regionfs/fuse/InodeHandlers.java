@@ -4,7 +4,6 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.FailedWrites.Author;
 import io.regionfs.fuse.cache.KernelCaches;
-import io.regionfs.fuse.cache.pages.AnsweredSizes;
 import io.regionfs.fuse.cache.pages.PageCache;
 import io.regionfs.fuse.protocol.NodeIds;
 import io.regionfs.fuse.protocol.Reply;
@@ -109,36 +108,34 @@ final class InodeHandlers {
    * @param truncated the open file of ftruncate(2); null for other calls
    */
   void setattr(Request in, Reply out, @Nullable OpenFile truncated) {
-    if (has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE)) {
-      caches.pageCache().sizes().whileChanging(in.node(), () -> setAndAnswer(in, out, truncated));
-    } else {
-      setAndAnswer(in, out, truncated);
-    }
+    caches
+        .pageCache()
+        .sizes()
+        .set(
+            in.node(),
+            true,
+            has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE),
+            in.thread(),
+            () -> setUnlessUndoing(in, truncated),
+            answer -> {
+              caches.permissions().onSet(in.nodeId(), answer);
+              AttributeWriter.sendAttributes(out, answer, 0);
+            });
   }
 
-  private void setAndAnswer(Request in, Reply out, @Nullable OpenFile truncated) {
-    AnsweredSizes sizes = caches.pageCache().sizes();
-    long mark = sizes.markSet(in.node());
+  private Attributes setUnlessUndoing(Request in, @Nullable OpenFile truncated) {
     Author author = caches.isRefreshing(in.thread()) ? Author.KERNEL : failedWrites.authorOf(in);
     Attributes attributes =
         author == Author.PROGRAM ? set(in, truncated) : fileSystem.attributes(in.node());
     if (author == Author.UNKNOWN && attributes.size() != in.offset(SetAttr.SIZE)) {
-      sizes.beforeRefusedSet(attributes, in.thread());
+      caches.pageCache().sizes().beforeRefusedSet(attributes);
       failedWrites.onRefused(in);
       throw new FsException(
           Errno.EIO,
           "file %s is not truncated: the kernel may be undoing a failed write; repeat the call"
               .formatted(in.node()));
     }
-    sizes.answerSet(
-        attributes,
-        mark,
-        has(in.int32(SetAttr.VALID), SetAttr.HAS_SIZE),
-        in.thread(),
-        answer -> {
-          caches.permissions().onSet(in.nodeId(), answer);
-          AttributeWriter.sendAttributes(out, answer, 0);
-        });
+    return attributes;
   }
 
   private Attributes set(Request in, @Nullable OpenFile truncated) {

@@ -198,7 +198,20 @@ final class NameHandlers {
   void link(Request in, Reply out) {
     InodeId inode = in.inode(Link.INODE);
     Name name = in.name(Link.NAME);
-    entries.send(out, in.nodeId(), name, () -> fileSystem.link(inode, in.node(), name));
+    long mark = caches.mark(in.nodeId());
+    caches
+        .pageCache()
+        .sizes()
+        .set(
+            inode,
+            true,
+            false,
+            in.thread(),
+            () -> fileSystem.link(inode, in.node(), name),
+            linked -> {
+              caches.onNameChanged(in.nodeId());
+              entries.sendLinked(out, in.nodeId(), name, mark, linked);
+            });
   }
 
   void unlink(Request in, Reply out) {

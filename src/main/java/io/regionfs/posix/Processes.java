@@ -48,26 +48,18 @@ public final class Processes {
     return process.isAlive() && startOf(process.pid()) != 0;
   }
 
-  /** Whether a thread of this process is in a wait that no signal ends, as for a locked page. */
-  public static boolean isOwnThreadBlocked(int thread) {
-    try {
-      String stat = read("self/task/" + thread, "stat");
-      return stat.startsWith("D", stat.lastIndexOf(')') + 2);
-    } catch (IOException e) {
-      return false;
-    }
-  }
-
   /**
-   * False if a thread sleeps or has ended.
-   *
    * @param thread 0 for one that this process does not see
    */
-  public static boolean mayBeRunning(int thread) {
+  public static ThreadState stateOf(int thread) {
     try {
-      return read(Integer.toString(thread), "status").contains("\nState:\tR");
+      String stat = read(thread + "/task/" + thread, "stat");
+      String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", 13);
+      return new ThreadState(fields[0].charAt(0), Long.parseLong(fields[11]));
     } catch (IOException endedOrHidden) {
-      return thread == 0 || LibC.INSTANCE.kill(thread, 0) == 0 || LibC.errno() != ESRCH;
+      return thread == 0 || LibC.INSTANCE.kill(thread, 0) == 0 || LibC.errno() != ESRCH
+          ? ThreadState.HIDDEN
+          : ThreadState.ENDED;
     }
   }
 

@@ -21,6 +21,7 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
 
   private static final int PAGE = 4096;
 
+  private final RegionFileSystem node;
   private final InodeId inode;
   private final OpenFile file;
   private final TransferBuffer readBuffer;
@@ -49,6 +50,7 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
    */
   @SuppressWarnings("MustBeClosedChecker") // closed in close()
   PageCache(RegionFileSystem node, InodeId inode, OpenFile file) {
+    this.node = node;
     this.inode = inode;
     this.file = file;
     this.readBuffer = node.newBuffer(MOST_PAGES * PAGE);
@@ -128,6 +130,7 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
 
   /** The kernel learns a size: what is beyond is zeros from now on. */
   synchronized void cut(long size) {
+    node.onPagesMayBeZeroed(inode, size, Long.MAX_VALUE);
     pages.keySet().removeIf(number -> number * PAGE >= size);
     dirty.removeIf(number -> number * PAGE >= size);
     byte[] last = pages.get(size / PAGE);

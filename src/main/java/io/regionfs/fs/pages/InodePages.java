@@ -62,13 +62,6 @@ public final class InodePages {
   @GuardedBy("this")
   private final Twins twins;
 
-  /**
-   * An offset in the file. Beyond it, twins have only zeros or are marked as zeroed. This is not
-   * the size that the kernel was told last, because the kernel also changes sizes itself.
-   */
-  @GuardedBy("this")
-  private long end;
-
   private volatile boolean writable;
 
   /** As {@link #givenAt}, for pages without twins. */
@@ -80,7 +73,6 @@ public final class InodePages {
   /** The reads in progress that will make twins. */
   private final AtomicInteger filling = new AtomicInteger();
 
-  private final AtomicLong writes = new AtomicLong();
   private final AtomicLong locks = new AtomicLong();
   private final AtomicReference<@Nullable FsException> unreported = new AtomicReference<>();
   private volatile @Nullable RegionStat updatedTo;
@@ -188,16 +180,15 @@ public final class InodePages {
         }
       }
     }
-    put(first, given, now, offset + count);
+    put(first, given, now);
     evictor.give(given);
   }
 
   /** Stores the twins. Afterwards, the array has the memory that is no longer needed. */
-  private synchronized void put(long first, long[] given, long now, long givenEnd) {
+  private synchronized void put(long first, long[] given, long now) {
     if (writable) {
       twins.put(first, given, now);
     }
-    end = Math.max(end, givenEnd);
   }
 
   private synchronized void forgetRange(long from, long to) {
@@ -241,7 +232,7 @@ public final class InodePages {
 
   /** Copies written bytes to the twins, so that the next comparison finds only later changes. */
   private synchronized void written(long offset, long bytes, int length) {
-    end = Math.max(end, offset + length);
+
     int part;
     for (int at = 0; at < length; at += part) {
       int inPage = (int) ((offset + at) % PAGE);
@@ -250,9 +241,6 @@ public final class InodePages {
       long twin = twins.address(page);
       if (twin != 0) {
         Memory.copy(bytes + at, twin + inPage, part);
-        if (part == PAGE) {
-          twins.markWhole(page);
-        }
       }
     }
   }
@@ -287,29 +275,9 @@ public final class InodePages {
     }
   }
 
-  /** The home has a write of this host. The kernel discards sizes that it asked for before. */
-  public void onWritten() {
-    writes.incrementAndGet();
-  }
-
-  public long writes() {
-    return writes.get();
-  }
-
-  /**
-   * Records that the kernel is told a size. It zeroes its pages beyond that size.
-   *
-   * @param since {@link #writes} before the size was read
-   */
-  public void sizeTold(long size, long since) {
-    if (writable) {
-      synchronized (this) {
-        if (size < end && writes.get() == since) {
-          twins.zeroed(size);
-          end = size;
-        }
-      }
-    }
+  /** The kernel may zero these bytes. Until their pages are dropped, a zero there is no store. */
+  public synchronized void mayBeZeroed(long from, long to) {
+    twins.zeroed(from, to);
   }
 
   /**

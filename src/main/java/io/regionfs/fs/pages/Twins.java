@@ -3,6 +3,7 @@ package io.regionfs.fs.pages;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,11 +85,6 @@ public final class Twins {
     return blocks.keySet().stream().mapToLong(number -> number * BLOCK_PAGES).sorted().toArray();
   }
 
-  /** Records that the whole twin is equal to the kernel's page again. */
-  void markWhole(long page) {
-    markZeroed(page, PAGE);
-  }
-
   /** Sets {@link #zeroedFrom} of one page. */
   void markZeroed(long page, int from) {
     Block block = block(page / BLOCK_PAGES);
@@ -105,18 +101,22 @@ public final class Twins {
     }
   }
 
-  /** Records that the kernel may zero its pages from this byte of the file on. */
-  void zeroed(long from) {
-    blocks.forEach(
-        (number, block) -> {
-          for (int i = 0; i < BLOCK_PAGES; i++) {
-            long start = (number * BLOCK_PAGES + i) * PAGE;
-            if (from < start + PAGE) {
-              int first = (int) Math.max(0, from - start);
-              markZeroed(block, number * BLOCK_PAGES + i, Math.min(first, block.zeroedFrom[i]));
-            }
-          }
-        });
+  /** Records that the kernel may zero the pages of a range of the file, from its first byte on. */
+  void zeroed(long from, long to) {
+    long first = from / PAGE;
+    long end = (to - 1) / PAGE + 1;
+    LongStream pages =
+        end - first <= (long) blocks.size() * BLOCK_PAGES
+            ? LongStream.range(first, end)
+            : LongStream.of(blockStarts())
+                .filter(start -> start + BLOCK_PAGES > first)
+                .flatMap(
+                    start ->
+                        LongStream.range(
+                            Math.max(first, start), Math.min(end, start + BLOCK_PAGES)));
+    pages.forEach(
+        page ->
+            markZeroed(page, Math.min((int) Math.max(0, from - page * PAGE), zeroedFrom(page))));
   }
 
   /**

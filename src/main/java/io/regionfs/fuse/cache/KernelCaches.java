@@ -149,7 +149,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     this.notifier = new KernelNotifier(channel);
     this.pages = new PageInvalidator(channel, waiting, received);
     this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, forced, clock, waiting);
-    this.pageCache = new PageCache(fileSystem, pages, ownCalls, this::changed);
+    this.pageCache = new PageCache(fileSystem, pages, notifier, ownCalls, this::changed);
     this.writeBacks = new WriteBacks(notifier, descriptors, this::openFile, waiting);
     this.permissions = new KernelPermissions(this::shard, ownCalls, waiting);
     this.hidden =
@@ -492,7 +492,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   public void mountedAt(Path mountPoint) {
     KernelInodes inodes = new KernelInodes(mountPoint, hidden, descriptors);
     if (inherited) {
-      DaemonThreads.start(inodes::prepare, "fuse-prepare"); // no request is served yet
+      DaemonThreads.execute(inodes::prepare, "fuse-prepare"); // no request is served yet
     } else {
       inodes.prepare();
     }

@@ -62,7 +62,7 @@ public class TwinsTest {
   }
 
   private void zeroed(long from) {
-    twins.zeroed(from);
+    twins.zeroed(from, Long.MAX_VALUE);
     model.forEach(
         (page, twin) ->
             twin[2] = Math.min(twin[2], Math.max(0, Math.min(PAGE, from - page * PAGE))));
@@ -80,7 +80,7 @@ public class TwinsTest {
         case 3 -> forget(first, first + pages, i - random.nextInt(20));
         case 4 -> zeroed(random.nextInt((PAGES + 20) * PAGE));
         case 5 -> {
-          twins.markWhole(first);
+          twins.markZeroed(first, PAGE);
           model.computeIfPresent(first, (page, twin) -> new long[] {twin[0], twin[1], PAGE});
         }
         case 6 -> {

@@ -26,7 +26,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
@@ -88,8 +87,7 @@ public final class NameInvalidator implements AutoCloseable {
   private final ForcedLookups forced;
   private final LongSupplier clock;
   private final Runnable waiting;
-  private final ExecutorService threads =
-      Executors.newCachedThreadPool(DaemonThreads.numbered("fuse-names"));
+  private final ExecutorService threads = DaemonThreads.pool("fuse-names");
 
   /** For each directory, the number of requests in progress that may hold its lock. */
   private final Map<Long, Integer> lockHolders = new ConcurrentHashMap<>();

@@ -5,7 +5,6 @@ import io.regionfs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
 import io.regionfs.fuse.transport.SelfRequest;
 import io.regionfs.posix.Memory;
-import io.regionfs.posix.Processes;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
@@ -150,9 +149,9 @@ public final class PageInvalidator implements AutoCloseable {
     }
   }
 
-  /** Whether a drop by this thread has met a page that is locked or being written back. */
-  public boolean waitsForPage(int thread) {
-    return Processes.isOwnThreadBlocked(channel.tellerFor(thread));
+  /** The thread that is in the kernel while this one sends a message. */
+  public int tellerFor(int thread) {
+    return channel.tellerFor(thread);
   }
 
   /** Runs work that waits for other requests, as {@link #drop} does. */

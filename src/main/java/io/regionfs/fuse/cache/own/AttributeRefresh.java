@@ -59,7 +59,7 @@ public final class AttributeRefresh {
     waiting.add(inode);
     if (!running) {
       running = true;
-      DaemonThreads.start(this::run, "fuse-refresh");
+      DaemonThreads.execute(this::run, "fuse-refresh");
     }
   }
 

@@ -9,6 +9,7 @@ import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -19,9 +20,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -42,14 +40,7 @@ public final class OwnCalls {
   /** Takes all descriptors that this class returns. */
   public final OwnDescriptors descriptors;
 
-  private final Executor executor =
-      new ThreadPoolExecutor(
-          0,
-          MOST_THREADS,
-          1,
-          TimeUnit.SECONDS,
-          new SynchronousQueue<>(),
-          DaemonThreads.numbered("fuse-own"));
+  private final Executor executor = DaemonThreads.pool(MOST_THREADS, "fuse-own");
   private final Set<Integer> threads = ConcurrentHashMap.newKeySet();
   private final AtomicInteger inFlight = new AtomicInteger();
   private volatile @Nullable KernelInodes inodes;
@@ -87,12 +78,7 @@ public final class OwnCalls {
   /** The result is false if the calls cannot be made now. */
   public CompletableFuture<Boolean> start(Predicate<KernelInodes> calls) {
     inFlight.incrementAndGet();
-    try {
-      return CompletableFuture.supplyAsync(() -> run(calls), executor);
-    } catch (RejectedExecutionException e) {
-      inFlight.decrementAndGet();
-      return CompletableFuture.completedFuture(false);
-    }
+    return CompletableFuture.supplyAsync(() -> run(calls), executor);
   }
 
   private boolean run(Predicate<KernelInodes> calls) {
@@ -130,7 +116,7 @@ public final class OwnCalls {
           return true;
         };
     var unused = start(open).whenComplete((ran, failure) -> opened.complete(-1));
-    return opened.completeOnTimeout(-1, 2, TimeUnit.SECONDS).join();
+    return SystemEnvironment.ofProcess().completeAfter(opened, Duration.ofSeconds(2), -1).join();
   }
 
   /** Waits for a result. One that is late counts as false. */

@@ -1,12 +1,14 @@
 package io.regionfs.fuse.cache.pages;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -19,8 +21,12 @@ final class CachedFile {
   private static final int MOST_USERS = 16;
 
   final InodeId inode;
-  final KernelSize size = new KernelSize();
-  final RecentReads reads = new RecentReads();
+  final Kernel kernel;
+  final KernelFile size;
+  final SizeKeeper keeper;
+
+  /** The requests in {@link CachedFiles#whileChanging}. */
+  final AtomicInteger changes = new AtomicInteger();
 
   /** Held while the kernel's size and pages are corrected. Only such work waits for it. */
   final ReentrantLock revalidation = new ReentrantLock();
@@ -34,6 +40,10 @@ final class CachedFile {
   /** The open files that depend on the size that the kernel knows. */
   @GuardedBy("this")
   private final List<OpenFile> readers = new ArrayList<>(1);
+
+  /** The open files through which programs can change pages. */
+  @GuardedBy("this")
+  private final List<OpenFile> storers = new ArrayList<>(0);
 
   /** How many of the readers read through the page cache. Written under the monitor. */
   private volatile int cachedReaders;
@@ -56,11 +66,6 @@ final class CachedFile {
 
   private volatile boolean current;
 
-  /** Whether a descriptor that can be mapped has been opened. */
-  volatile boolean mappable;
-
-  /** Whether the kernel has got any page since this object was made. */
-  volatile boolean hasPages;
 
   /** Whether a lock has corrected the size under a lease that has not ended since. */
   volatile boolean sizeFollowed;
@@ -71,21 +76,21 @@ final class CachedFile {
   @GuardedBy("this")
   private int misses;
 
-  CachedFile(InodeId inode) {
+  CachedFile(InodeId inode, MountedKernel mount) {
     this.inode = inode;
+    this.kernel = mount.new OfFile(this);
+    this.size = new KernelFile(kernel);
+    this.keeper = new SizeKeeper(size, kernel);
+  }
+
+  boolean isChanging() {
+    return changes.get() > 0;
   }
 
   synchronized void opened(boolean write, int thread) {
     opens++;
     writers += write ? 1 : 0;
     usedBy(thread);
-  }
-
-  /** An earlier process has opened the file. */
-  void onInherited() {
-    mappable = true;
-    hasPages = true;
-    size.onInherited();
   }
 
   synchronized void closed(boolean write) {
@@ -185,9 +190,15 @@ final class CachedFile {
     return neverCurrent;
   }
 
-  /** One of the readers; null if there is none. */
+  synchronized void setStorer(OpenFile file, boolean open) {
+    boolean unused = open ? storers.add(file) : storers.remove(file);
+    size.countStorers(open ? 1 : -1);
+  }
+
+  /** An open file that depends on the kernel's size; null if there is none. */
   synchronized @Nullable OpenFile reader() {
-    return readers.isEmpty() ? null : readers.get(0);
+    List<OpenFile> depending = readers.isEmpty() && size.hasPages() ? storers : readers;
+    return depending.isEmpty() ? null : depending.get(0);
   }
 
   synchronized int readers() {
@@ -234,16 +245,21 @@ final class CachedFile {
     return told;
   }
 
-  /** Takes these attributes unless others, which may be newer, have come first. */
-  synchronized Attributes toldOr(Attributes attributes) {
+  /** Only a whole answer can shorten a file. An earlier process may have given the last one. */
+  Attributes toldOrAsked(FileSystem fileSystem) {
+    Attributes known = told;
+    return known != null ? known : toldOr(fileSystem.attributes(inode));
+  }
+
+  private synchronized Attributes toldOr(Attributes older) {
     if (told == null) {
-      told(attributes);
+      told(older);
     }
-    return Objects.requireNonNullElse(told, attributes);
+    return Objects.requireNonNullElse(told, older);
   }
 
   synchronized void told(Attributes attributes) {
-    told = readers.isEmpty() ? null : attributes;
+    told = reader() == null ? null : attributes;
   }
 
   /**

@@ -4,6 +4,7 @@ import io.regionfs.model.InodeId;
 import java.util.Collection;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +21,23 @@ final class CachedFiles {
 
   /** Files that were overwritten in large pieces. The last bits of a number are its index. */
   private final AtomicLongArray streamed = new AtomicLongArray(MOST_STREAMED);
+
+  private final MountedKernel kernel;
+
+  CachedFiles(MountedKernel kernel) {
+    this.kernel = kernel;
+  }
+
+  /** Keeps the file here during a request, also if it is opened or closed meanwhile. */
+  void whileChanging(InodeId inode, Consumer<CachedFile> request) {
+    CachedFile file = hold(inode, held -> held.changes.incrementAndGet());
+    try {
+      request.accept(file);
+    } finally {
+      file.changes.decrementAndGet();
+      release(file);
+    }
+  }
 
   /** The file was overwritten in large pieces, for which the page cache only costs a copy. */
   void streamed(InodeId inode) {
@@ -39,23 +57,26 @@ final class CachedFiles {
   }
 
   CachedFile open(InodeId inode, boolean write, int thread) {
+    return hold(inode, file -> file.opened(write, thread));
+  }
+
+  private CachedFile hold(InodeId inode, Consumer<CachedFile> count) {
     return files.compute(
         inode,
         (id, known) -> {
-          CachedFile file = known == null ? new CachedFile(id) : known;
-          file.opened(write, thread);
+          CachedFile file = known == null ? new CachedFile(id, kernel) : known;
+          count.accept(file);
           return file;
         });
   }
 
-  void close(CachedFile file, boolean write) {
-    file.closed(write);
+  void release(CachedFile file) {
     if (!file.isCurrent() || files.mappingCount() > MOST) {
       removeIfClosed(file.inode);
     }
   }
 
   void removeIfClosed(InodeId inode) {
-    files.computeIfPresent(inode, (id, file) -> file.isOpen() ? file : null);
+    files.computeIfPresent(inode, (id, file) -> file.isOpen() || file.isChanging() ? file : null);
   }
 }

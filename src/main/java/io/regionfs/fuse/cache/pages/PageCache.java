@@ -2,6 +2,7 @@ package io.regionfs.fuse.cache.pages;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.fuse.cache.own.KernelInodes;
 import io.regionfs.fuse.cache.own.OwnCalls;
@@ -12,11 +13,9 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.HandleRecords;
-import io.regionfs.threads.DaemonThreads;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -47,13 +46,8 @@ public final class PageCache {
   private static final long STREAMED_BYTES = 16 << 20;
 
   private final FileSystem fileSystem;
-  private final PageInvalidator kernel;
   private final Consumer<InodeId> dropAttributes;
-  private final CachedFiles files = new CachedFiles();
-  private final ExecutorService threads =
-      Executors.newCachedThreadPool(DaemonThreads.numbered("fuse-pages"));
-  private final SizeGrowth growth;
-  private final AnsweredSizes sizes;
+  private final CachedFiles files;
   private final Revalidation revalidation;
   private final UnleasedFiles unleased;
   private final Prefetcher prefetcher = new Prefetcher();
@@ -73,17 +67,17 @@ public final class PageCache {
 
   public PageCache(
       FileSystem fileSystem,
-      PageInvalidator kernel,
+      PageInvalidator pages,
+      KernelNotifier notifier,
       OwnCalls ownCalls,
       Consumer<InodeId> dropAttributes) {
     this.fileSystem = fileSystem;
-    this.kernel = kernel;
+
     this.dropAttributes = dropAttributes;
-    this.growth = new SizeGrowth(kernel, threads);
-    ImposedAttributes imposed = new ImposedAttributes(kernel, growth, ownCalls, threads);
-    this.revalidation = new Revalidation(fileSystem, kernel, growth, imposed);
-    this.sizes = new AnsweredSizes(files, kernel, growth, imposed, revalidation);
-    this.unleased = new UnleasedFiles(fileSystem, kernel, revalidation, threads);
+    MountedKernel kernel = new MountedKernel(fileSystem, pages, notifier, ownCalls);
+    this.files = new CachedFiles(kernel);
+    this.revalidation = new Revalidation(fileSystem, files, kernel);
+    this.unleased = new UnleasedFiles(fileSystem, pages, revalidation);
   }
 
   /**
@@ -102,8 +96,8 @@ public final class PageCache {
     inodes = ofTheMount;
   }
 
-  public AnsweredSizes sizes() {
-    return sizes;
+  public Revalidation sizes() {
+    return revalidation;
   }
 
   public Counts counts() {
@@ -121,12 +115,18 @@ public final class PageCache {
       InodeId inode, OpenFile file, int flags, @Nullable Attributes created, int thread) {
 
     boolean write = (flags & LibC.O_ACCMODE) != 0;
-    Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, write);
-    if ((flags & LibC.O_WRONLY) == 0) {
-      descriptor.state.mappable = true;
+    Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, flags);
+    if (created == null) {
+      descriptor.state.size.onRequestOf(thread, false);
     }
     if ((flags & LibC.O_TRUNC) != 0) {
       descriptor.onChanged();
+    }
+    if (created != null) {
+      descriptor.state.size.mayBe(created.size());
+    } else if ((flags & LibC.O_TRUNC) != 0) {
+      descriptor.emptying.set(true);
+      descriptor.state.size.onEmptying(true);
     }
     try {
       if (!mapsDirectFiles && isMappable(flags)) {
@@ -134,6 +134,12 @@ public final class PageCache {
       } else {
         descriptor.begin(
             !enabled || created != null || isDirect(flags) || (write && files.wasStreamed(inode)));
+      }
+      if (descriptor.stores
+          && !descriptor.cached
+          && descriptor.state.size.least() == 0
+          && created == null) {
+        descriptor.state.size.mayBe(KernelFile.ANY);
       }
     } catch (RuntimeException e) {
       descriptor.close();
@@ -150,13 +156,13 @@ public final class PageCache {
 
     Descriptor descriptor =
         new Descriptor(
-            files.open(known.inode(), known.isWritten(), known.thread()), file, known.isWritten());
-    descriptor.state.onInherited();
+            files.open(known.inode(), known.isWritten(), known.thread()), file, known.flags());
+    descriptor.state.size.onInherited();
     descriptor.cached = known.cached();
     descriptor.reader =
         known.cached() || (enabled && !known.isWritten() && !isDirect(known.flags()));
     if (descriptor.cached) {
-      descriptor.state.addCachedReader(file, known.isWritten(), KernelSize.ANY, null);
+      descriptor.state.addCachedReader(file, known.isWritten(), KernelFile.ANY, null);
     } else if (descriptor.reader) {
       descriptor.state.addDirectReader(file);
     }
@@ -180,6 +186,8 @@ public final class PageCache {
     private final CachedFile state;
     private final OpenFile file;
     private final boolean write;
+    private final boolean stores;
+    private final AtomicBoolean emptying = new AtomicBoolean();
     private volatile boolean reader;
     private boolean cached;
     private boolean keepsPages;
@@ -188,13 +196,29 @@ public final class PageCache {
     /** The generation in which the kernel drops all pages to finish the open. */
     private volatile long droppedIn = NO_GENERATION;
 
-    private Descriptor(CachedFile state, OpenFile file, boolean write) {
+    private Descriptor(CachedFile state, OpenFile file, int flags) {
       this.state = state;
       this.file = file;
-      this.write = write;
+      this.write = (flags & LibC.O_ACCMODE) != 0;
+      this.stores = (flags & LibC.O_ACCMODE) == LibC.O_RDWR;
+      this.keepsPages = file.keepsPages() && (!stores || state.size.hasTwins());
+      if ((flags & LibC.O_WRONLY) == 0) {
+        state.size.readable = true;
+      }
+      if (stores) {
+        state.setStorer(file, true);
+      }
+    }
+
+    /** A request has come through this descriptor, so its open has returned. */
+    private void onUsed() {
+      if (emptying.get() && emptying.getAndSet(false)) {
+        state.size.onEmptying(false);
+      }
     }
 
     private void begin(boolean direct) {
+      long since = state.size.begin(false);
       long generation = state.generation();
       Attributes leased;
       try {
@@ -217,12 +241,16 @@ public final class PageCache {
       if (reader && !cached) {
         state.addDirectReader(file);
       }
+      if (leased != null && cached && stores) {
+        state.keeper.raise(leased.size(), since); // cheaper than to observe it at the first READ
+      }
       begun(generation);
     }
 
     /** Makes the descriptor cached, also if its pages cannot be current. */
     private void beginMappable(@Nullable Attributes created) {
       long generation = state.generation();
+      long since = state.size.begin(false);
       Attributes known = created;
       boolean leased = false;
       try {
@@ -242,9 +270,12 @@ public final class PageCache {
       // Without a lease, another host may have shortened the file since the kernel asked.
       boolean exact = created != null || (leased && generation == state.generation());
       state.addCachedReader(
-          file, write, known != null && exact ? known.size() : KernelSize.ANY, known);
+          file, write, known != null && exact ? known.size() : KernelFile.ANY, known);
       cached = true;
       reader = true;
+      if (known != null && exact && stores && created == null) {
+        state.keeper.raise(known.size(), since);
+      }
       begun(leased ? generation : NO_GENERATION);
       if (!leased || !exact || state.isDistrusted()) {
         dropAttributes.accept(state.inode);
@@ -256,8 +287,9 @@ public final class PageCache {
      */
     private void begun(long generation) {
       // Pages that were read while nobody could change them have no twins.
-      keepsPages = !write && revalidation.isTrusted(state);
-      if (cached && keepsPages) {
+      boolean current = !write && revalidation.isTrusted(state);
+      keepsPages |= current;
+      if (cached && current) {
         hits.increment();
         file.markRead();
       } else if (cached) {
@@ -318,7 +350,8 @@ public final class PageCache {
       if (!cached || isCurrent()) {
         return null;
       }
-      revalidation.beforeRead(state, file, thread);
+      var unused = state.toldOrAsked(fileSystem);
+      revalidation.correct(state, file, null, thread);
       unleased.willRead(state);
       return state.told();
     }
@@ -326,20 +359,19 @@ public final class PageCache {
     /**
      * Answers a READ of pages. From then on a direct descriptor depends on the kernel's size, too.
      */
-    public void readPages(PageRead read, Reply out) {
-      state.hasPages = true;
+    public void readPages(PageRequest read, Reply out) {
+      onUsed();
       if (!reader && enabled) {
         becomeReader();
       }
-      if (!state.hasCachedWriters()) {
-        revalidation.readPages(state, file, read, out);
-        return;
-      }
-      state.reads.onBegun(read);
-      try {
-        revalidation.readPages(state, file, read, out);
-      } finally {
-        state.reads.onEnded(read);
+      Errno refusal =
+          state.keeper.read(
+              read,
+              sink -> file.readPages(read.offset(), read.length(), out.staging(), sink),
+              () -> file.stat().size(),
+              out);
+      if (refusal != null) {
+        out.error(refusal);
       }
     }
 
@@ -370,35 +402,18 @@ public final class PageCache {
 
     /** Called before the answer to such a write, so that mappings show its bytes. Waits too. */
     public void afterDirectWrite(long offset, long length) {
-      if (state.hasPages) {
-        kernel.dropStale(state.inode.value(), offset, length);
+      if (state.size.hasPages()) {
+        state.kernel.drop(offset, offset + length);
       }
     }
 
-    /** Called first for a request that changes bytes. */
-    public void beforeChange() {
-      state.size.onInodeLocked();
-    }
-
-    /** Called before the answer to a change that ends here and holds no page. Waits too. */
-    public void beforeChanged(long end, int thread) {
-      growth.beforeAnswer(state, end, thread);
-    }
-
-    /** The same for fallocate(2). */
-    public void beforeAllocated(long end, int thread) {
-      growth.beforeResized(state, end, thread);
-    }
-
-    /** The same for a write through the pages. */
-    public void beforeWritten(long offset, long end, int thread, long request) {
-      state.hasPages = true;
-      growth.beforeWritten(state, offset, end, thread, request);
-    }
-
-    /** Called before the twins get the bytes of a write through the pages. Waits too. */
-    public void onWrittenAtHome(long offset, long end, int thread, long request) {
-      growth.dropReadMeanwhile(state, offset, end, thread, request);
+    /** Called first for a request that changes bytes. The result answers it. */
+    public SizeKeeper beforeChange(int thread, boolean throughPages) {
+      onUsed();
+      if (!throughPages) {
+        state.size.onInodeLocked(thread, true);
+      }
+      return state.keeper;
     }
 
     /** Counts a large cached write. After many, the file's next opens for writing are direct. */
@@ -426,27 +441,33 @@ public final class PageCache {
 
     /** A lock is granted. A mapping would raise SIGBUS or lose stores beyond an outdated size. */
     public void onLocked(int thread) {
-      if (state.hasPages) {
+      if (state.size.hasPages()) {
         boolean leased = fileSystem.leasedNanos(state.inode) > 0;
         if (!leased || !state.sizeFollowed) {
           long generation = state.generation();
-          sizes.followSize(state.inode, file, thread);
+          revalidation.followSize(state.inode, file, thread);
           state.onSizeFollowed(leased ? generation : NO_GENERATION);
         }
+        state.size.forgetRises();
       }
     }
 
     public void close() {
-      if (reader) {
+      onUsed();
+      if (reader || stores) {
         state.revalidation.lock();
         try {
+          if (stores) {
+            state.setStorer(file, false);
+          }
           state.removeReader(file, cached, write);
         } finally {
           state.revalidation.unlock();
         }
         unleased.update(state);
       }
-      files.close(state, write);
+      state.closed(write);
+      files.release(state);
     }
   }
 
@@ -545,7 +566,7 @@ public final class PageCache {
 
   public void close() {
     unleased.close();
-    threads.shutdownNow();
+
     inodes = null;
   }
 }

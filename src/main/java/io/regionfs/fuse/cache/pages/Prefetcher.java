@@ -47,7 +47,7 @@ final class Prefetcher {
   /** Reads the file in another thread, for as long as it is wanted. */
   void start(KernelInodes inodes, CachedFile file, BooleanSupplier wanted) {
     if (running.tryAcquire()) {
-      DaemonThreads.start(
+      DaemonThreads.execute(
           () -> {
             try {
               inodes.descriptors.whileOpen(() -> read(inodes, file, wanted));

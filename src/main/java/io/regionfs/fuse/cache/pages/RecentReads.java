@@ -13,15 +13,15 @@ final class RecentReads {
   private static final int MOST = 32;
 
   @GuardedBy("this")
-  private final List<PageRead> recent = new ArrayList<>(0);
+  private final List<PageRequest> recent = new ArrayList<>(0);
 
   @GuardedBy("this")
-  private final List<PageRead> running = new ArrayList<>(0);
+  private final List<PageRequest> running = new ArrayList<>(0);
 
   @GuardedBy("this")
   private boolean incomplete;
 
-  synchronized void onBegun(PageRead read) {
+  synchronized void onBegun(PageRequest read) {
     running.add(read);
     if (recent.size() == MOST) {
       recent.remove(0);
@@ -30,13 +30,13 @@ final class RecentReads {
     recent.add(read);
   }
 
-  synchronized void onEnded(PageRead read) {
+  synchronized void onEnded(PageRequest read) {
     running.remove(read);
   }
 
   /** Whether another thread may have read a page of this range. */
   synchronized boolean mayOverlap(long from, long to, int thread) {
-    for (PageRead read : recent) {
+    for (PageRequest read : recent) {
       if (read.overlaps(from, to) && (thread == 0 || read.thread() != thread)) {
         return true;
       }

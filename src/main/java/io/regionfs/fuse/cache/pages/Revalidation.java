@@ -2,42 +2,35 @@ package io.regionfs.fuse.cache.pages;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.fuse.cache.notices.PageInvalidator;
-import io.regionfs.fuse.cache.pages.ImposedAttributes.Outcome;
-import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import java.util.concurrent.atomic.AtomicBoolean;
+import io.regionfs.model.InodeId;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Corrects the kernel's pages and size of an open file whose pages are not current.
+ * Corrects the kernel's pages, size and rights of an open file before an answer with attributes.
  *
  * <p>Dropping pages makes the kernel discard every answer to a GETATTR that is under way, also the
- * one that this is done for. So what these answers would change has to reach the kernel otherwise:
- *
- * <ul>
- *   <li>A larger size, by a message ({@link SizeGrowth}).
- *   <li>A smaller size, another mode or another owner, by {@link ImposedAttributes}. Meanwhile it
- *       sends no other message about the file.
- * </ul>
- *
- * <p>All this is done under the file's lock, and the size is read from the home under it, too. So
- * an older size never replaces a newer one.
+ * one that this is done for. So what these answers would change reaches the kernel otherwise. That
+ * is done under the file's lock, so an older size never replaces a newer one. Thread-safe.
  */
-final class Revalidation {
-  private final FileSystem fileSystem;
-  private final PageInvalidator kernel;
-  private final SizeGrowth growth;
-  private final ImposedAttributes imposed;
+public final class Revalidation {
+  private static final Logger LOG = LoggerFactory.getLogger(Revalidation.class);
+  private static final int ATTEMPTS = 20;
 
-  Revalidation(
-      FileSystem fileSystem, PageInvalidator kernel, SizeGrowth growth, ImposedAttributes imposed) {
+  private final FileSystem fileSystem;
+  private final CachedFiles files;
+  private final MountedKernel kernel;
+
+  Revalidation(FileSystem fileSystem, CachedFiles files, MountedKernel kernel) {
     this.fileSystem = fileSystem;
+    this.files = files;
     this.kernel = kernel;
-    this.growth = growth;
-    this.imposed = imposed;
   }
 
   /** Whether the kernel may use its pages without asking. */
@@ -46,154 +39,156 @@ final class Revalidation {
     return fileSystem.leasedNanos(file.inode) > 0 && file.isCurrent();
   }
 
+  /** The answer to a GETATTR of this thread if the node has caused it; otherwise null. */
+  public @Nullable Attributes imposedBy(int thread) {
+    return kernel.answerFor(thread);
+  }
+
   /**
-   * Leaves the kernel with the home's size and without old pages, for a read that is about to use
-   * them. Needs the metadata service only for {@link #toldOrAsked}.
+   * Runs a request that may make the file longer. The home shows the new size before the pages are
+   * revoked, and the kernel passes it to a program without taking it. A mapping of that size would
+   * raise SIGBUS, so meanwhile no size is trusted.
    */
-  void beforeRead(CachedFile file, OpenFile reader, int thread) {
-    var unused = toldOrAsked(file);
-    locked(file, () -> correct(file, reader, null, true, thread));
-  }
-
-  /** Only a whole answer can shorten a file. An earlier process may have given the last one. */
-  private Attributes toldOrAsked(CachedFile file) {
-    Attributes told = file.told();
-    return told != null ? told : file.toldOr(fileSystem.attributes(file.inode));
+  public void whileChanging(InodeId inode, Runnable request) {
+    files.whileChanging(inode, file -> request.run());
   }
 
   /**
-   * Makes sure that the kernel has the size, mode and owner of these attributes, or newer ones.
+   * Serves a request whose size the kernel always takes: SETATTR, LINK, or CREATE of an old file.
    *
-   * @param attributes null: only the size is corrected
+   * @param locked whether the kernel holds the inode's lock
    */
-  void beforeAttributes(CachedFile file, @Nullable Attributes attributes, int thread) {
-    locked(
-        file,
-        () -> {
-          OpenFile reader = file.reader();
-          if (reader != null) {
-            correct(file, reader, attributes, false, thread);
+  public void set(
+      InodeId inode,
+      boolean locked,
+      boolean truncates,
+      int thread,
+      Supplier<Attributes> change,
+      Consumer<Attributes> answer) {
+    Attributes[] found = new Attributes[1];
+    files.whileChanging(
+        inode,
+        file -> {
+          if (locked) {
+            file.size.onInodeLocked(thread, false);
           }
+          file.keeper.set(
+              truncates,
+              thread,
+              () -> {
+                found[0] = change.get();
+                boolean unused =
+                    truncates && file.revoke(); // the answer leaves no valid attributes
+                return found[0].size();
+              },
+              () -> fileSystem.attributes(inode).size(),
+              size -> answer.accept(MountedKernel.withSize(found[0], size)));
         });
   }
 
-  /** Runs the work while no reader of the file can be closed. EINTR. */
-  private static void locked(CachedFile file, Runnable work) {
+  /** Raises the kernel's size to the file's while a SETATTR waits, which then gets an error. */
+  public void beforeRefusedSet(Attributes current) {
+    files.whileChanging(current.inode(), file -> file.keeper.raiseInResize(current.size(), true));
+  }
+
+  /** Called before the kernel gets attributes that it may discard. May drop pages. */
+  public void beforeAttributes(Attributes attributes, int thread) {
+    CachedFile file = files.find(attributes.inode());
+    if (file == null || !file.isOpen()) {
+      return;
+    }
+    long size = attributes.size();
+    file.size.onRequestOf(thread, false);
+    if (file.reader() == null) {
+      // A mapping may follow, and needs the size even if another answer overtakes this one.
+      if (file.size.readable && size > file.size.least()) {
+        file.keeper.raise(size, file.size.begin(false));
+      }
+      if (file.size.tryPass(size)) {
+        return;
+      }
+    } else if (!file.isChanging() // first: a change revokes the pages before it ends
+        && size <= file.size.most()
+        && isTrusted(file)
+        && file.size.tryPass(size)) {
+      file.told(attributes);
+      return;
+    }
+    try {
+      correct(file, null, attributes, thread);
+      if (fileSystem.isOnlyAppendedTo(file.inode)) {
+        file.kernel.discardAnswers(); // for a new mtime the kernel would drop all pages
+      }
+    } catch (FsException e) {
+      if (e.errno() == Errno.EINTR) {
+        throw e;
+      }
+      LOG.debug("Inode {} has attributes, but no bytes: {}", file.inode, e.getMessage());
+      if (!file.size.tryPass(size)) {
+        file.kernel.discardAnswers();
+      }
+    }
+  }
+
+  /** Makes the kernel's size of an open file at least the home's. May drop the last page. */
+  public void followSize(InodeId inode, OpenFile open, int thread) {
+    CachedFile known = files.find(inode);
+    CachedFile file = known != null ? known : new CachedFile(inode, kernel);
+    try {
+      if (file.reader() == null) {
+        long since = file.size.begin(false);
+        file.keeper.raise(open.stat().size(), since);
+      } else if (!isTrusted(file)) {
+        correct(file, null, null, thread);
+      }
+    } catch (FsException e) {
+      LOG.debug("The size of inode {} is not known: {}", inode, e.getMessage());
+    }
+  }
+
+  /**
+   * Leaves the kernel with the home's size. Meanwhile no reader can be closed. EINTR.
+   *
+   * @param reading the open file whose read follows, for which all pages are dropped; or null
+   * @param latest the attributes in the answer, whose mode and owner the kernel gets; or null
+   */
+  void correct(
+      CachedFile file, @Nullable OpenFile reading, @Nullable Attributes latest, int thread) {
     try {
       file.revalidation.lockInterruptibly();
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "interrupted at the pages of inode " + file.inode, e);
     }
     try {
-      work.run();
+      OpenFile reader = reading != null ? reading : file.reader();
+      if (reader == null) {
+        return;
+      }
+      long generation = file.generation();
+      boolean leased = fileSystem.leasedNanos(file.inode) > 0;
+      if (latest != null) {
+        imposeRights(file, latest);
+      }
+      file.keeper.follow(
+          () -> reader.stat().size(), latest == null ? KernelFile.UNKNOWN : latest.size(), thread);
+      if (reading != null) {
+        file.keeper.dropAll(() -> file.kernel.drop(0, KernelFile.ANY));
+      }
+      if (reading != null && leased) {
+        file.confirm(generation);
+      }
     } finally {
       file.revalidation.unlock();
     }
   }
 
-  private void correct(
-      CachedFile file, OpenFile reader, @Nullable Attributes latest, boolean read, int thread) {
-    long generation = file.generation();
-    boolean leased = fileSystem.leasedNanos(file.inode) > 0;
-    Attributes before = file.told();
-    if (latest != null) {
-      file.told(latest);
+  private static void imposeRights(CachedFile file, Attributes now) {
+    Attributes was = file.told();
+    file.told(now);
+    if (was != null
+        && (was.mode() != now.mode() || was.uid() != now.uid() || was.gid() != now.gid())) {
+      boolean unused =
+          file.kernel.reach(inode -> inode.asking(() -> KernelFile.ANY, ATTEMPTS).run());
     }
-    Attributes told = file.told();
-    boolean otherRights = before != null && told != null && !hasSameRights(before, told);
-    file.size.onRequestOf(thread);
-    long answered = latest == null ? KernelSize.UNKNOWN : latest.size();
-    long size;
-    long since;
-    do {
-      since = file.size.truncations();
-      long known = file.size.most();
-      // After a truncation, both may be from before it.
-      size = latest != null && answered == known && since == 0 ? known : reader.stat().size();
-      if (told != null && (size < known || otherRights)) {
-        imposed.impose(file, () -> told.with(reader.stat()), otherRights);
-      }
-    } while (!growth.raise(file, size, since));
-    if (read) {
-      file.size.dropAll(() -> kernel.dropStale(file.inode.value(), 0, Long.MAX_VALUE));
-    } else if (latest != null && answered != size) {
-      kernel.dropStale(file.inode.value(), size, Long.MAX_VALUE); // discards the outdated answer
-    }
-    if (read && leased) {
-      file.confirm(generation);
-    }
-  }
-
-  /** Answers a READ of pages. If the file ends below the kernel's size, that is lowered first. */
-  void readPages(CachedFile file, OpenFile reader, PageRead read, Reply out) {
-    int[] found = new int[1];
-    Outcome lowered = Outcome.DONE;
-    while (true) {
-      boolean force = lowered == Outcome.UNREACHED;
-      long known = file.size.most();
-      reader.readPages(
-          read.offset(),
-          read.length(),
-          out.staging(),
-          (address, count) -> {
-            found[0] = count;
-            file.size.beforeAnyAnswer(read);
-            if (!isRefused(read, count, force) && file.size.admit(read, count, force)) {
-              out.accept(address, count);
-            }
-          });
-      if (out.settled()) {
-        return;
-      }
-      if (isRefused(read, found[0], force)) {
-        out.error(Errno.EAGAIN);
-        return;
-      }
-      long end = read.offset() + found[0];
-      if (end < known) { // otherwise the file has grown meanwhile
-        file.size.onRequestOf(read.thread());
-        lowered = shorten(file, reader, end);
-      }
-      if (lowered == Outcome.BLOCKED) {
-        out.error(Errno.EINTR); // releases the pages; the kernel or the program reads again
-        return;
-      }
-      if (file.size.hasLeftOversAfter(read)) {
-        growth.dropAfter(file, read);
-      }
-    }
-  }
-
-  /** A GETATTR that this causes may come after the READ, when the reader is closed. */
-  private Outcome shorten(CachedFile file, OpenFile reader, long end) {
-    Attributes told = toldOrAsked(file);
-    AtomicBoolean reading = new AtomicBoolean(true);
-    try {
-      return imposed.shorten(
-          file,
-          () -> {
-            if (!reading.get()) {
-              throw new FsException(Errno.EAGAIN, "the size is no longer needed");
-            }
-            return told.with(reader.stat());
-          },
-          end);
-    } finally {
-      reading.set(false);
-    }
-  }
-
-  /**
-   * Whether the kernel has to ask again, page by page. A program would hold an empty page while it
-   * waits for the next, and copy it when the file has grown again. And of several short answers,
-   * the kernel takes a size only from the first.
-   */
-  private static boolean isRefused(PageRead read, int count, boolean leftToKernel) {
-    return read.isReadAhead()
-        && (leftToKernel ? count < read.length() : read.leavesEmptyPage(count));
-  }
-
-  private static boolean hasSameRights(Attributes a, Attributes b) {
-    return a.mode() == b.mode() && a.uid() == b.uid() && a.gid() == b.gid();
   }
 }

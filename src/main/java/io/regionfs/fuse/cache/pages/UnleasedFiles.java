@@ -3,17 +3,16 @@ package io.regionfs.fuse.cache.pages;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.model.FsException;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
+import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -50,9 +49,8 @@ final class UnleasedFiles implements AutoCloseable {
   private final Map<CachedFile, Watch> watches = new ConcurrentHashMap<>();
   private final AtomicBoolean ticking = new AtomicBoolean();
   private final AtomicInteger looks = new AtomicInteger();
-  private final ScheduledThreadPoolExecutor clock =
-      new ScheduledThreadPoolExecutor(1, DaemonThreads.named("fuse-unleased"));
-  private final ExecutorService threads;
+  private final Workers threads =
+      new Workers(SystemEnvironment.ofProcess(), "fuse-pages", Integer.MAX_VALUE);
 
   /** The last drop that took too long. While it lasts, no other one is awaited. */
   private volatile Future<?> late = CompletableFuture.completedFuture(null);
@@ -74,17 +72,10 @@ final class UnleasedFiles implements AutoCloseable {
     }
   }
 
-  UnleasedFiles(
-      FileSystem fileSystem,
-      PageInvalidator kernel,
-      Revalidation revalidation,
-      ExecutorService threads) {
-    this.threads = threads;
+  UnleasedFiles(FileSystem fileSystem, PageInvalidator kernel, Revalidation revalidation) {
     this.fileSystem = fileSystem;
     this.kernel = kernel;
     this.revalidation = revalidation;
-    clock.setKeepAliveTime(10, TimeUnit.SECONDS);
-    clock.allowCoreThreadTimeOut(true);
   }
 
   /** The file has got a reader, or lost one. */
@@ -122,7 +113,7 @@ final class UnleasedFiles implements AutoCloseable {
   /** Runs the work in another thread, and waits for it for a moment. */
   void dropSoon(Runnable drop) {
     try {
-      Future<?> dropped = threads.submit(drop);
+      Future<?> dropped = CompletableFuture.runAsync(drop, threads);
       try {
         if (late.isDone()) {
           dropped.get(DROP_NANOS, TimeUnit.NANOSECONDS);
@@ -151,11 +142,7 @@ final class UnleasedFiles implements AutoCloseable {
 
   private void tickLater() {
     if (!watches.isEmpty() && !ticking.get() && ticking.compareAndSet(false, true)) {
-      try {
-        var unused = clock.schedule(this::tick, SHORTEST_NANOS, TimeUnit.NANOSECONDS);
-      } catch (RejectedExecutionException e) {
-        LOG.debug("The mount ends", e);
-      }
+      threads.schedule(Duration.ofNanos(SHORTEST_NANOS), this::tick);
     }
   }
 
@@ -181,7 +168,7 @@ final class UnleasedFiles implements AutoCloseable {
     } else if (looks.get() < MOST_LOOKS) {
       looks.incrementAndGet();
       watch.looking = true;
-      threads.execute(() -> look(file, watch));
+      threads.executeUnlessClosed(() -> look(file, watch));
     }
   }
 
@@ -216,18 +203,18 @@ final class UnleasedFiles implements AutoCloseable {
   /** Pages stay if the home does not answer, because they could not be read again. */
   private void follow(CachedFile file, Watch watch) {
     long known = file.size.most();
-    revalidation.beforeAttributes(file, null, 0);
+    revalidation.correct(file, null, null, 0);
     if (file.size.most() != known) {
       watch.stir();
     }
     if (watch.hasPages) {
       watch.hasPages = false;
-      file.size.dropAll(() -> kernel.drop(file.inode.value(), 0, Long.MAX_VALUE));
+      file.keeper.dropAll(() -> kernel.drop(file.inode.value(), 0, Long.MAX_VALUE));
     }
   }
 
   @Override
   public void close() {
-    clock.shutdownNow();
+    threads.close();
   }
 }

@@ -3,11 +3,13 @@ package io.regionfs.fuse.cache.pages;
 import io.regionfs.posix.Memory;
 
 /**
- * A READ request that fills pages of the kernel.
+ * A READ that fills pages of the kernel, or a WRITE that has gone through them.
  *
  * @param request its number; the kernel counts them up
  */
-public record PageRead(long offset, int length, int thread, long request) {
+public record PageRequest(long offset, int length, int thread, long request) {
+  static final int PAGE = Memory.pageBytes();
+
   long end() {
     return offset + length;
   }
@@ -18,11 +20,11 @@ public record PageRead(long offset, int length, int thread, long request) {
 
   /** Whether the kernel hides a failure, and asks again for each page that a program needs. */
   boolean isReadAhead() {
-    return length > Memory.pageBytes();
+    return length > PAGE;
   }
 
   /** Whether an answer of so many bytes would leave a page that is all padding. */
   boolean leavesEmptyPage(int count) {
-    return length - count >= Memory.pageBytes();
+    return length - count >= PAGE;
   }
 }

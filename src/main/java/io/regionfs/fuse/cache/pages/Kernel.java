@@ -1,0 +1,41 @@
+package io.regionfs.fuse.cache.pages;
+
+import io.regionfs.posix.ThreadState;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/** All that {@link SizeKeeper} does to one inode of the kernel, and its time and threads. */
+interface Kernel extends KernelFile.Twins {
+  /** Writes back and drops pages. Waits for those that are locked. */
+  void drop(long from, long to);
+
+  /** Makes the size at least this, and then waits for the last page if that is locked. */
+  void raise(long size);
+
+  /** Makes the kernel discard the attributes of all requests in progress. */
+  void discardAnswers();
+
+  /** Does that too, and runs the work. Returns false if the inode cannot be reached. */
+  boolean reach(Consumer<Inode> work);
+
+  /** The inode, from the side of programs. */
+  interface Inode {
+    /** Does not wait. */
+    long size();
+
+    /** Returns a stat(2) whose answer has at most this size. Any thread may run it, once. */
+    Runnable asking(LongSupplier size, int attempts);
+  }
+
+  long now();
+
+  int currentThread();
+
+  ThreadState stateOf(int thread);
+
+  void execute(Runnable task);
+
+  /** Returns whether the future is complete. An interrupt stays set, and does not end the wait. */
+  boolean await(CompletableFuture<?> future, long nanos);
+}

@@ -1,0 +1,101 @@
+package io.regionfs.fuse.cache.pages;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.fuse.cache.pages.ModelKernel.Release;
+import io.regionfs.fuse.cache.pages.ModelRace.Call;
+import io.regionfs.testing.Rounds;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Seeded races against a model of the kernel. -Dregionfs.model.seeds=N runs more of them. */
+class KernelFileTest {
+  private static final int SEEDS = Integer.getInteger("regionfs.model.seeds", Rounds.of(40, 2000));
+
+  private static final String MAPPED_LOG =
+      "STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, APPEND STAT, READ";
+
+  /**  Commas separate the programs. */
+  private static void race(
+      Release release, String programs, int seeds, long longestNanos, Consumer<ModelHost> change) {
+    
+    for (int seed = 0; seed < seeds; seed++) {
+      try (ModelHost host =
+          new ModelHost(seed, release, new byte[(1 + seed % 5) * ModelRace.RECORD])) {
+        host.state.countStorers(programs.matches(".*\\b(STORE|WRITE).*") ? 1 : 0);
+        change.accept(host);
+        ModelRace race = new ModelRace(host, longestNanos);
+        race.run(
+            Stream.of(programs.split(", "))
+                .map(calls -> Stream.of(calls.split(" ")).map(Call::valueOf).toList())
+                .toList());
+        
+      } catch (AssertionError e) {
+        throw new AssertionError(release + ", seed " + seed + ": " + e.getMessage(), e.getCause());
+      }
+    }
+    
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        MAPPED_LOG,
+        "READ, READ STAT, OTHER_APPENDS, APPEND LENGTHEN ALLOCATE TOUCH",
+        "STORE, STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, APPEND LENGTHEN ALLOCATE TOUCH, STAT",
+        "STORE_HEADER, STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, WRITE APPEND, STAT",
+        "READ, READ, WRITE APPEND LENGTHEN"
+      })
+  void aGrowingFileKeepsItsBytesAndNobodyWaitsForATimer(String programs) {
+    for (Release release : Release.values()) {
+      race(release, programs, SEEDS, KernelFile.WAKING_NANOS, host -> {});
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "READ, READ STAT, OTHER_APPENDS, OTHER_APPENDS OTHER_SHORTENS, TOUCH",
+        "READ, READ STAT, OTHER_APPENDS, APPEND SHORTEN",
+        "READ, READ, READ, REWRITE",
+        "STORE_HEADER, STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, OTHER_SHORTENS APPEND, TOUCH, STAT",
+        "STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, WRITE SHORTEN LENGTHEN, STAT"
+      })
+  void aShrinkingFileKeepsItsBytesAndNoDeadlinePasses(String programs) {
+    for (Release release : Release.values()) {
+      race(release, programs, SEEDS, SizeKeeper.PATIENT_NANOS, host -> {});
+    }
+  }
+
+  /** The kernel takes no smaller size during its own resize, which may wait for the READ. */
+ @ParameterizedTest @ValueSource(strings = {"OTHER_SHORTENS APPEND, SHORTEN LENGTHEN TOUCH", "WRITE SHORTEN OTHER_SHORTENS"})
+ void aFileThatTwoHostsResizeKeepsItsBytes(String resizes) {
+   String programs = "STORE_HEADER, STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, STAT, " + resizes;
+   for (Release release : Release.values()) { race(release, programs, SEEDS, Long.MAX_VALUE, host -> {}); }
+ }
+
+ @Test void readersFindZerosUnlessPaddingIsDropped() {
+    for (Release release : Release.values()) {
+      assertThatThrownBy(
+              () ->
+                  race(
+                      release,
+                      "READ, READ, STAT, OTHER_APPENDS",
+                      2000, Long.MAX_VALUE, host -> host.dropsPadding = false))
+          .hasMessageContaining("read byte");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"APPEND STAT", "LENGTHEN"})
+  void appendsBecomeZerosUnlessTheSizeCoversAllTwins(String growth) {
+    String programs = "STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, " + growth;
+    assertThatThrownBy(
+            () -> race(Release.LINUX_7_3, programs, 2000, Long.MAX_VALUE, host -> host.state.countStorers(-1)))
+        .hasMessageContaining("stored byte");
+  }
+}

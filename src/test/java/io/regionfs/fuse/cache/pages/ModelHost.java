@@ -1,0 +1,245 @@
+package io.regionfs.fuse.cache.pages;
+
+import static io.regionfs.fuse.cache.pages.KernelFile.ANY;
+import static io.regionfs.fuse.cache.pages.PageRequest.PAGE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.data.PageRuns;
+import io.regionfs.data.ReadSink;
+import io.regionfs.data.Region;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.pages.InodePages;
+import io.regionfs.fs.pages.TwinEvictor;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.Memory;
+import io.regionfs.posix.ThreadState;
+import io.regionfs.threads.SystemEnvironment;
+import java.lang.reflect.Proxy;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** The real state machine, its keeper and the twins, between a {@link ModelKernel} and a home. */
+final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
+  final Interleaving threads;
+  final ModelKernel kernel;
+  final KernelFile state = new KernelFile(this);
+  final SizeKeeper keeper = new SizeKeeper(state, this);
+
+  /** Each version of the file at its home. */
+  final List<byte[]> versions = new ArrayList<>();
+
+  /** False takes the first rule out. */
+  boolean dropsPadding = true;
+
+  private final TwinEvictor memory = new TwinEvictor(SystemEnvironment.ofProcess(), 1 << 20);
+  private final InodePages twins = new InodePages(new InodeId(2), memory);
+  private final Region region =
+      (Region)
+          Proxy.newProxyInstance(
+              Region.class.getClassLoader(),
+              new Class<?>[] {Region.class},
+              (proxy, method, with) -> serve(with));
+  private boolean revalidating;
+
+  private record Buffer(long address, int capacity) implements TransferBuffer {
+    static Buffer of(byte[] bytes) {
+      Buffer buffer = new Buffer(Memory.allocate(2L * PAGE), 2 * PAGE);
+      Memory.put(buffer.address, bytes, 0, bytes.length);
+      return buffer;
+    }
+
+    @Override
+    public void close() {
+      Memory.free(address);
+    }
+  }
+
+  ModelHost(long seed, ModelKernel.Release release, byte[] file) {
+    threads = new Interleaving(seed);
+    kernel = new ModelKernel(threads, release, this, file.length);
+    versions.add(file);
+    state.mayBe(ANY); state.readable = true;
+    twins.writable(true);
+  }
+
+  byte[] file() {
+    return versions.get(versions.size() - 1);
+  }
+
+  void resizeAtHome(long size) {
+    threads.note("home has " + size);
+    versions.add(Arrays.copyOf(file(), (int) size));
+  }
+
+  void writeAtHome(long offset, byte[] bytes) {
+    resizeAtHome(Math.max(file().length, offset + bytes.length));
+    System.arraycopy(bytes, 0, file(), (int) offset, bytes.length);
+  }
+
+  long askSize() {
+    return fetch().length;
+  }
+
+  private byte[] fetch() {
+    threads.preempt();
+    byte[] found = file();
+    threads.preempt();
+    return found;
+  }
+
+  /** Twins call only {@link Region#read} and {@link Region#overwrite}. */
+  private @Nullable Object serve(Object[] with) {
+    int offset = ((Long) with[0]).intValue();
+    byte[] found = fetch();
+    if (with[3] instanceof PageRuns runs) {
+      versions.add(file().clone());
+      for (int run = 0; run < runs.size(); run++) {
+        threads.note("write back " + (offset + runs.start(run)));
+        for (int at = runs.start(run); at < runs.end(run) && offset + at < file().length; at++) {
+          file()[offset + at] = Memory.getByte(((Buffer) with[1]).address + at);
+        }
+      }
+    } else {
+      int count = Math.max(0, Math.min((Integer) with[1], found.length - offset));
+      long address = ((Buffer) with[2]).address;
+      Memory.put(address, found, Math.min(offset, found.length), count);
+      ((ReadSink) with[3]).accept(address, count);
+    }
+    return null;
+  }
+
+  @Override
+  public void getattr(int thread, boolean forRead, Consumer<Long> answer) {
+    long size = askSize();
+    threads.sleepUntil(() -> !revalidating);
+    revalidating = true;
+    keeper.follow(this::askSize, forRead ? KernelFile.UNKNOWN : size, thread);
+    if (forRead) {
+      keeper.dropAll(this::dropAll);
+    }
+    revalidating = false;
+    threads.preempt();
+    answer.accept(size);
+  }
+
+  @Override
+  public void read(PageRequest read, Consumer<Optional<byte[]>> answer) {
+    try (Buffer staging = Buffer.of(new byte[0])) {
+      ReadSink out =
+          (address, count) -> {
+            assertThat(kernel.size).as("the kernel's size").isLessThanOrEqualTo(state.most());
+            byte[] bytes = new byte[count];
+            Memory.get(address, bytes, 0, count);
+            answer.accept(Optional.of(bytes));
+          };
+      if (keeper.read(
+              read,
+              sink -> twins.read(region, read.offset(), read.length(), staging, sink),
+              this::askSize,
+              out)
+          != null) {
+        answer.accept(Optional.empty());
+      }
+    }
+  }
+
+  @Override
+  public void writeBack(long offset, byte[] bytes) {
+    try (Buffer source = Buffer.of(bytes)) {
+      twins.write(region, offset, source, 0, bytes.length);
+    }
+  }
+
+  void wroteThrough(long offset, byte[] bytes) {
+    try (Buffer source = Buffer.of(bytes)) {
+      twins.wroteThrough(offset, source.address, bytes.length, true);
+    }
+  }
+
+  void dropAll() {
+    kernel.discardAnswers();
+    kernel.invalidate(0, ANY);
+  }
+
+  @Override
+  public void mayBeZeroed(long from, long to) {
+    threads.note("doubt " + from);
+    twins.mayBeZeroed(from, to);
+  }
+
+  @Override
+  public void drop(long from, long to) {
+    kernel.discardAnswers();
+    if (dropsPadding) {
+      kernel.invalidate(from, to);
+    }
+  }
+
+  @Override
+  public void raise(long size) {
+    kernel.store(size);
+  }
+
+  @Override
+  public void discardAnswers() {
+    kernel.discardAnswers();
+  }
+
+  @Override
+  public boolean reach(Consumer<Inode> work) {
+    kernel.discardAnswers();
+    threads.preempt();
+    work.accept(
+        new Inode() {
+          @Override
+          public long size() {
+            return kernel.size;
+          }
+
+          @Override
+          public Runnable asking(LongSupplier size, int attempts) {
+            return () ->
+                kernel.getattr(answer -> answer.accept(Math.min(size(), size.getAsLong())));
+          }
+        });
+    return true;
+  }
+
+  @Override
+  public long now() {
+    return threads.now();
+  }
+
+  @Override
+  public int currentThread() {
+    return threads.self();
+  }
+
+  @Override
+  public ThreadState stateOf(int thread) {
+    return threads.stateOf(thread);
+  }
+
+  @Override
+  public void execute(Runnable task) {
+    threads.start("aside", task);
+  }
+
+  @Override
+  public boolean await(CompletableFuture<?> future, long nanos) {
+    threads.await('S', future::isDone, now() + nanos);
+    return future.isDone();
+  }
+
+  @Override
+  public void close() {
+    twins.writable(false);
+    memory.close();
+  }
+}

@@ -1,0 +1,230 @@
+package io.regionfs.fuse.cache.pages;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.LongSupplier;
+
+/**
+ * Programs race on a {@link ModelHost}, and another host with them. The file consists of records,
+ * of which only the first byte counts. Each read, and the file at the end, is checked.
+ */
+final class ModelRace {
+  static final int RECORD = PageRequest.PAGE / 4;
+  private static final int ROUNDS = 5;
+
+  enum Call {
+    READ,
+    STAT,
+    STORE,
+    STORE_HEADER,
+    SYNC,
+    RECLAIM,
+    APPEND,
+    WRITE,
+    LENGTHEN,
+    ALLOCATE,
+    TOUCH,
+    SHORTEN,
+    REWRITE,
+    OTHER_APPENDS,
+    OTHER_SHORTENS
+  }
+
+  private final ModelHost host;
+private final long longestNanos;
+  private final Interleaving threads;
+  private final ModelKernel kernel;
+  private final Map<Long, Integer> expected = new HashMap<>();
+  private final Set<Long> stored = new HashSet<>();
+  private int lastValue;
+  private int running;
+
+  /** The end of the record that a cached write is about to make. Others go on behind it. */
+  private long reserved;
+
+  
+
+  ModelRace(ModelHost host, long longestNanos) { this.longestNanos = longestNanos;
+    this.host = host;
+    this.threads = host.threads;
+    this.kernel = host.kernel;
+  }
+
+  /** Each program makes random calls of its list. */
+  void run(List<List<Call>> programs) {
+    running = programs.size();
+    for (List<Call> calls : programs) {
+      threads.start("program", () -> repeat(calls));
+    }
+    threads.start(
+        "checker",
+        () -> {
+          threads.sleepUntil(() -> running == 0);
+          kernel.sync();
+          for (long at = 0; at < host.file().length; at += RECORD) {
+            assertThat((int) host.file()[(int) at])
+                .as("stored byte %d", at)
+                .isEqualTo(expected.getOrDefault(at, 0));
+          }
+        });
+    threads.run();
+  }
+
+  private void repeat(List<Call> calls) {
+    for (int round = 0; round < ROUNDS; round++) {
+      threads.sleep(threads.random.nextInt(2_000_000));
+      Call call = calls.get(threads.random.nextInt(calls.size()));
+      long start = threads.now();
+      threads.note(call.name());
+      make(call, threads.self());
+      assertThat(threads.now() - start).as("time of %s", call).isLessThan(longestNanos);
+    }
+    running--;
+  }
+
+  private void make(Call call, int self) {
+    switch (call) {
+      case READ -> read();
+      case STAT -> threads.note("stat shows " + kernel.stat(false));
+      case STORE -> store(kernel.stat(false) - RECORD);
+      case STORE_HEADER -> store(0);
+      case SYNC -> kernel.sync();
+      case RECLAIM -> host.dropAll();
+      case APPEND -> append(self);
+      case WRITE -> write();
+      case LENGTHEN -> set(true, self, () -> host.resizeAtHome(end() + RECORD));
+      case ALLOCATE -> allocate(self);
+      case TOUCH -> set(false, self, () -> {});
+      case SHORTEN -> set(true, self, this::shorten);
+      case REWRITE -> rewrite(self);
+      case OTHER_APPENDS -> host.writeAtHome(end(), newRecord(end()));
+      case OTHER_SHORTENS -> shorten();
+    }
+  }
+
+  private long end() {
+    return Math.max(reserved, host.file().length);
+  }
+
+  private byte[] newRecord(long at) {
+    expected.put(at, ++lastValue);
+    return Arrays.copyOf(new byte[] {(byte) lastValue}, RECORD);
+  }
+
+  private void shorten() {
+    resize(Math.max(RECORD, end() - RECORD * (1L + threads.random.nextInt(3))));
+  }
+
+  private void resize(long size) {
+    host.resizeAtHome(size);
+    expected.keySet().removeIf(at -> at >= size);
+  }
+
+  private void store(long at) {
+    int value = threads.random.nextBoolean() ? 0 : ++lastValue;
+    if (kernel.storeMapped(at, () -> expected.getOrDefault(at, 0), value)) {
+      threads.note("stored " + value + " at " + at);
+      expected.put(at, value);
+      stored.add(at);
+    }
+  }
+
+  private void read() {
+
+    int first = host.versions.size() - 1;
+    byte[] found = kernel.read();
+    List<byte[]> during = host.versions.subList(first, host.versions.size());
+    assertThat(during.stream().anyMatch(file -> file.length <= found.length))
+        .as("read ends at %d", found.length)
+        .isTrue();
+    for (int next = 0; next < found.length; next += RECORD) {
+      int at = next;
+      assertThat(
+              stored.contains((long) at)
+                  || during.stream().anyMatch(file -> at < file.length && file[at] == found[at]))
+          .as("read byte %d is %d", at, found[at])
+          .isTrue();
+    }
+  }
+
+  private void append(int self) {
+    kernel.extend(
+        false,
+        (seen, answer) -> {
+          host.state.onInodeLocked(self, true);
+          host.writeAtHome(end(), newRecord(end()));
+          host.drop(seen, KernelFile.ANY);
+          host.keeper.answerWrite(seen + RECORD, self, () -> answer.accept(seen + RECORD));
+        });
+  }
+
+  private void allocate(int self) {
+    kernel.extend(
+        true,
+        (seen, answer) -> {
+          host.state.onInodeLocked(self, true);
+          long end = end() + RECORD;
+          host.resizeAtHome(end);
+          host.keeper.answerAllocation(end, self, () -> answer.accept(end));
+        });
+  }
+
+  private void write() {
+    long at = end();
+    reserved = at + RECORD;
+    byte[] record = newRecord(at);
+    kernel.write(
+        at,
+        record,
+        host.keeper::beforeCachedWrite,
+        (write, answer) -> {
+          host.writeAtHome(at, record);
+          threads.preempt();
+          host.keeper.answerCachedWrite(
+              write, () -> host.wroteThrough(at, record), () -> answer.accept(write.end()));
+        });
+    reserved = 0;
+  }
+
+  private void set(boolean truncates, int self, Runnable change) {
+    kernel.setattr(
+        truncates,
+        answer -> {
+          host.state.onInodeLocked(self, false);
+          LongSupplier changed =
+              () -> {
+                threads.preempt();
+                change.run();
+                return host.askSize();
+              };
+          host.keeper.set(truncates, self, changed, host::askSize, answer::accept);
+        });
+  }
+
+  private void rewrite(int self) {
+    kernel.openEmpty(
+        answer -> {
+          resize(0);
+          host.state.onRequestOf(self, false);
+          host.state.onEmptying(true);
+          answer.accept(0L);
+        });
+    host.state.onEmptying(false);
+    kernel.extend(
+        false,
+        (seen, answer) -> {
+          host.state.onInodeLocked(self, true);
+          for (int records = threads.random.nextInt(10); records >= 0; records--) {
+            host.writeAtHome(end(), newRecord(end()));
+          }
+          host.drop(0, end());
+          host.keeper.answerWrite(end(), self, () -> answer.accept(end()));
+        });
+  }
+}
