@@ -18,19 +18,11 @@ final class Capacities {
    * @param root the directory to use as /
    */
   static long memory(Path root) {
-    long bytes = Long.MAX_VALUE;
     try {
-      for (String line : Files.readAllLines(root.resolve("proc/meminfo"))) {
-        if (line.startsWith("MemTotal:")) {
-          bytes = Long.parseLong(line.replaceAll("\\D", "")) << 10;
-        }
-      }
+      return MemoryGroup.capacity(root);
     } catch (IOException e) {
       throw new CommandException(Directories.explain(e) + ": give a size such as 4G", e);
     }
-    return MemoryGroup.of(root, "self").stream()
-        .mapToLong(MemoryGroup::limitBytes)
-        .reduce(bytes, Math::min);
   }
 
   /** The size of the filesystem that has this path, or will have it. */

@@ -62,6 +62,8 @@ import picocli.CommandLine.Spec;
       "                       and soon after a write (open), also after stores",
       "                       by passthrough at the home (notify), or only",
       "                       at 'regionfs refresh' (none)",
+      "  twins=SIZE           most memory for copies of pages that programs may",
+      "                       change; default: an eighth of the host's",
       "  restart              if the process crashes, start another one: programs",
       "                       see a pause; needs Linux 6.9",
       "  volumes              for containers: a full quota gives ENOSPC, and only",

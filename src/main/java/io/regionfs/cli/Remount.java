@@ -100,6 +100,7 @@ final class Remount {
     fixed.put("transport", flags.transport());
     fixed.put("passthrough", flags.passThrough());
     fixed.put("volumes", flags.volumes());
+    fixed.put("twins", flags.twinBytes());
     fixed.put(
         "cache or coherent=none",
         List.of(flags.usesPageCache(), flags.coherence() == Coherence.NONE));

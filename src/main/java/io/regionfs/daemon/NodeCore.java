@@ -28,6 +28,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.origin.BucketLogins;
 import io.regionfs.origin.OriginClient;
 import io.regionfs.origin.OriginService;
+import io.regionfs.posix.MemoryGroup;
 import io.regionfs.replication.FileHomes;
 import io.regionfs.replication.HeldJournals;
 import io.regionfs.replication.JournalSessions;
@@ -263,6 +264,8 @@ public final class NodeCore {
                 fabric.description(),
                 passThrough,
                 flags.coherence(),
+                flags.twinRoom(
+                    MemoryGroup.capacity(Path.of("/")), Runtime.getRuntime().maxMemory()),
                 flags.lifetime(),
                 flags.accessTimes() && !flags.readOnly(),
                 flags.replicas(),

@@ -320,6 +320,11 @@ public final class LayoutRegion implements Region {
   }
 
   @Override
+  public long appendRun() {
+    return follow(Region::appendRun);
+  }
+
+  @Override
   public RegionStat stat() {
     return follow(Region::stat);
   }

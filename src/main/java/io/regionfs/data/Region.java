@@ -219,6 +219,17 @@ public interface Region extends AutoCloseable {
 
   RegionStat stat();
 
+  /** In place of an {@link #appendRun}. */
+  long NO_RUN = 0;
+
+  /**
+   * A number that stays the same only while nothing but appends changes the times of the region.
+   * {@link #NO_RUN} if that cannot be known. May call the home.
+   */
+  default long appendRun() {
+    return NO_RUN;
+  }
+
   /**
    * Gives back memory that was allocated ahead of writes, then does the same as {@link #stat}. For
    * the end of a write session.

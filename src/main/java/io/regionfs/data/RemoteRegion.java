@@ -369,6 +369,11 @@ final class RemoteRegion implements Region {
   }
 
   @Override
+  public long appendRun() {
+    return untilAnswered(HomeCall.newBuilder().setStat(Ping.getDefaultInstance())).getAppendRun();
+  }
+
+  @Override
   public RegionStat stat() {
     return untilRead(Transfer::stat);
   }

@@ -101,6 +101,7 @@ final class HomeReplies {
   static Reply stat(LentRegion region, InodeId inode) {
     boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
     HomeReply.Builder stat = HomeReply.newBuilder().setStat(Messages.settle(inode, region.stat()));
+    stat.setAppendRun(region.appendRun());
     return reply(stat.setDirect(direct).setStatSizeWord(region.slot().sizeWord().get()));
   }
 

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>While the kernel keeps pages of a file without a lease, a thread reads the file's size and
  * times at {@linkplain PagePauses intervals}, one-sided. If they have changed, the kernel drops the
- * outdated pages.
+ * outdated pages: after mere appends, only the last one.
  *
  * <p>Size and times do not show stores by passthrough at the home. With {@link Coherence#NOTIFY},
  * such a file counts as changed at every poll. Thread-safe, without locks.
@@ -117,6 +117,17 @@ final class ChangePoller implements AutoCloseable {
     return watched.containsKey(pages);
   }
 
+  /** See {@link FileSystem#isOnlyAppendedTo}. */
+  boolean isOnlyAppendedTo(InodePages pages) {
+    InodePages.Update last = pages.lastUpdate();
+    if (last == null || !last.settled() || !pages.mayBeKept() || !isWatching(pages)) {
+      return false;
+    }
+    try (var hold = inodes.pin(pages.inode())) {
+      return hold != null && hold.inode().region().appendRun() == last.run();
+    }
+  }
+
   /** Memory that a program lends also changes under a lease. */
   private boolean mayChange(InodeId inode) {
     return metadata.leasedNanos(inode) == 0
@@ -169,15 +180,25 @@ final class ChangePoller implements AutoCloseable {
       }
       Region region = hold.inode().region();
       RegionStat now = region.stat();
+      InodePages.Update last = one.pages.lastUpdate();
       boolean changed =
-          !now.equals(one.pages.updatedTo())
+          last == null
+              || !now.equals(last.file())
               || (coherence == Coherence.NOTIFY && region.isPassedThroughAtHome());
       if (!changed && !one.unsure) {
         return 0;
       }
       boolean reading = one.pages.isBeingFilled() && one.pages.hasAllTwins();
+      long run = region.appendRun();
+      boolean sameRun = last != null && run == last.run() && run != Region.NO_RUN;
+      if (last != null && sameRun && last.settled()) {
+        one.pages.drop(last.file().size(), Long.MAX_VALUE);
+        one.pages.onUpdated(new InodePages.Update(now, run, true));
+        one.unsure = changed;
+        return 0;
+      }
       long workNanos = dropOutdated(one.pages, region);
-      one.pages.onUpdatedTo(now);
+      one.pages.onUpdated(new InodePages.Update(now, run, sameRun && !reading));
       one.unsure = changed || reading;
       return workNanos;
     }

@@ -25,7 +25,7 @@ public record FsOptions(
     boolean accessTimes,
     int replicas,
     boolean volumes) {
-  private static final long TWIN_BYTES = 256L << 20;
+  public static final long TWIN_BYTES = 256L << 20;
 
   public FsOptions(
       String fabric,

@@ -9,9 +9,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,6 +46,11 @@ final class MappedStores implements AutoCloseable {
 
   /** The files whose next write-back is scheduled. */
   private final Set<InodePages> followed = ConcurrentHashMap.newKeySet();
+
+  /** Those of them whose last write-back has brought nothing. One sweep serves them all. */
+  private final Queue<InodePages> idle = new ConcurrentLinkedQueue<>();
+
+  private final AtomicBoolean sweeping = new AtomicBoolean();
 
   /** The write-backs that attaching hosts wait for. */
   private final Map<InodePages, CompletableFuture<Void>> attaching = new ConcurrentHashMap<>();
@@ -136,8 +146,36 @@ final class MappedStores implements AutoCloseable {
     try {
       kernel.writeBack(pages);
     } finally {
-      Duration pause = PagePauses.after(environment.nanos() - start, followed.size());
-      workers.schedule(pause, () -> writeBack(pages));
+      if (pages.takeWrittenBack()) {
+        Duration pause = PagePauses.after(environment.nanos() - start, followed.size());
+        workers.schedule(pause, () -> writeBack(pages));
+      } else {
+        idle.add(pages);
+        sweepLater();
+      }
+    }
+  }
+
+  private void sweepLater() {
+    if (!idle.isEmpty() && sweeping.compareAndSet(false, true)) {
+      workers.schedule(PagePauses.after(0, followed.size()), this::sweep);
+    }
+  }
+
+  private void sweep() {
+    try {
+      List<InodePages> files = Stream.generate(idle::poll).takeWhile(Objects::nonNull).toList();
+      Set<InodeId> begun = kernel.startWriteBacks(files.stream().map(InodePages::inode).toList());
+      for (InodePages pages : files) {
+        if (begun.contains(pages.inode()) && isNeeded(pages) && !pages.takeWrittenBack()) {
+          idle.add(pages);
+        } else {
+          workers.executeUnlessClosed(() -> writeBack(pages));
+        }
+      }
+    } finally {
+      sweeping.set(false);
+      sweepLater();
     }
   }
 

@@ -359,6 +359,12 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
   }
 
+  @Override
+  public boolean isOnlyAppendedTo(InodeId inode) {
+    InodePages pages = inodes.pages(inode);
+    return pages != null && poller.isOnlyAppendedTo(pages);
+  }
+
   /** What keeps the twins of mapped pages. */
   public TwinEvictor twins() {
     return evictor;

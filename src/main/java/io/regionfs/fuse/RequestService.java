@@ -165,7 +165,9 @@ public final class RequestService implements RequestHandler {
 
   private void enterDuringPause(Request request) {
     waits();
-    if (PendingPageWrites.bringsPages(request) || caches.descriptors().isUsedBy(request.thread())) {
+    if (PendingPageWrites.bringsPages(request)
+        || caches.descriptors().isUsedBy(request.thread())
+        || caches.writeBacks().descriptors().isUsedBy(request.thread())) {
       gate.enterNeeded();
     } else {
       gate.enterRequest();

@@ -34,7 +34,7 @@ public final class Descriptors {
   private Descriptors() {}
 
   /** Returns another descriptor of the open file, which the caller closes, or a negative number. */
-  public static int tryDuplicate(int descriptor) {
+  private static int tryDuplicate(int descriptor) {
     return LibC.INSTANCE.fcntl(descriptor, F_DUPFD_CLOEXEC, FIRST_OWN);
   }
 

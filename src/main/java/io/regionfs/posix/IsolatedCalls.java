@@ -13,6 +13,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,9 +89,14 @@ public final class IsolatedCalls implements AutoCloseable {
 
   /** Returns the result of a system call, or the negated errno. */
   public long call(long number, long a, long b, long c, long d, long e) {
+    return run(() -> make(number, a, b, c, d, e));
+  }
+
+  /** Runs work that makes several calls by {@link #make}. It can neither load a class nor log. */
+  public long run(LongSupplier calls) {
     Table isolated = table;
     if (isolated == null) {
-      return make(number, a, b, c, d, e);
+      return calls.getAsLong();
     }
     int caller = LibC.INSTANCE.gettid();
     CompletableFuture<Long> result = new CompletableFuture<>();
@@ -99,7 +105,7 @@ public final class IsolatedCalls implements AutoCloseable {
           int maker = LibC.INSTANCE.gettid();
           callers.put(maker, caller);
           makers.put(caller, maker);
-          long returned = make(number, a, b, c, d, e);
+          long returned = calls.getAsLong();
           makers.remove(caller);
           callers.remove(maker);
           result.complete(returned);
@@ -112,7 +118,8 @@ public final class IsolatedCalls implements AutoCloseable {
     return result.join();
   }
 
-  private static long make(long number, long a, long b, long c, long d, long e) {
+  /** Makes a call in this thread. */
+  public static long make(long number, long a, long b, long c, long d, long e) {
     long result = LibC.INSTANCE.syscall(number, a, b, c, d, e, 0);
     return result < 0 ? -LibC.errno() : result;
   }

@@ -65,6 +65,17 @@ public record MemoryGroup(String path, Path limitFile, long limitBytes, long use
     return groups;
   }
 
+  /** The host's memory, or the lowest limit of this process's groups. */
+  public static long capacity(Path root) throws IOException {
+    long bytes = Long.MAX_VALUE;
+    for (String line : Files.readAllLines(root.resolve("proc/meminfo"))) {
+      if (line.startsWith("MemTotal:")) {
+        bytes = Long.parseLong(line.replaceAll("\\D", "")) << 10;
+      }
+    }
+    return of(root, "self").stream().mapToLong(MemoryGroup::limitBytes).reduce(bytes, Math::min);
+  }
+
   private static List<MemoryGroup> withParents(
       Path top, String path, Version version, boolean isOwn) {
     List<MemoryGroup> limited = new ArrayList<>();

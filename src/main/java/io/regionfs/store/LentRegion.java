@@ -3,6 +3,7 @@ package io.regionfs.store;
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.ReadSink;
+import io.regionfs.data.Region;
 import io.regionfs.data.Slot;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
@@ -123,6 +124,11 @@ public final class LentRegion {
 
   public RegionStat stat() {
     return lentSlot.stat();
+  }
+
+  /** See {@link Region#appendRun}. The kernel does not say what it has written. */
+  public long appendRun() {
+    return slot.isDirect() ? Region.NO_RUN : id + slot.otherChanges();
   }
 
   /** Whether {@link #stat} would wait now. */
@@ -312,7 +318,9 @@ public final class LentRegion {
         // The shared lock prevents a shrink. Other hosts may still extend the file by plain writes,
         // which do not wait for an append.
         if (slot.size() == end) {
-          store(end, length, source);
+          memory.bytes().write(end, length, source);
+          slot.appended(host.environment().timeOfDay());
+          slot.growTo(end + length);
           return end;
         }
       } finally {

@@ -216,6 +216,12 @@ public final class LocalRegion implements Region {
   }
 
   @Override
+  public long appendRun() {
+    region.changes().requireHome();
+    return fenced(region::appendRun);
+  }
+
+  @Override
   public RegionStat stat() {
     region.changes().requireHome();
     return fenced(region::stat);

@@ -24,6 +24,12 @@ public final class RegionSlot {
 
   private final int index;
   private final long address;
+
+  /** The change time up to which {@link #otherChanges} has counted. Both are under the monitor. */
+  private long accountedTime;
+
+  private long otherChanges;
+
   private final long remoteAddress;
   private final int remoteKey;
   private final SizeWord sizeWord;
@@ -157,6 +163,27 @@ public final class RegionSlot {
    */
   public synchronized void modified(Instant now) {
     Memory.putLongVolatile(address + Slot.MTIME, changed(Slot.nanos(now)));
+  }
+
+  /** As {@link #modified}, after an append. */
+  synchronized void appended(Instant now) {
+    long time = Slot.nanos(now);
+    // With a clock that is behind, two changes may choose the same time.
+    if (time > accountedTime
+        && Memory.compareAndSwapLong(address + Slot.CTIME, accountedTime, time)) {
+      accountedTime = time;
+      Memory.putLongVolatile(address + Slot.MTIME, time);
+    } else {
+      modified(now);
+    }
+  }
+
+  /** Grows if anything but an append has set the change time: here, or one-sided by any release. */
+  synchronized long otherChanges() {
+    long time = Memory.getLongVolatile(address + Slot.CTIME);
+    otherChanges += time == accountedTime ? 0 : 1;
+    accountedTime = time;
+    return otherChanges;
   }
 
   /** Sets the modification time to any value, and the change time to now. */

@@ -82,6 +82,29 @@ class BorrowedMemoryTest extends WorstMoments {
     assertThat(memory.faults).as("only the written page is fetched again").isEqualTo(3);
   }
 
+  @ParameterizedTest
+  @CsvSource({"1,true", "1,false", "2,true", "2,false"})
+  void appendsDropNoEarlierPageAndHideNoOverwrite(String replicas, boolean writtenAtHome) {
+    makeFile("rw", "replicas", replicas);
+    NodeHost writer = writtenAtHome ? home : cluster.add(AMPLE_BYTES, "rw");
+    Program program = new Program(writer.node());
+    OpenFile log = open(writer.node(), file);
+    program.write(log, 0, Long.BYTES, 1, true);
+    MappedPages mapping = new MappedPages(cluster, other.node(), openToRead());
+    for (int round = 0; round < 10; round++) {
+      mapping.faults = round <= 4 ? 0 : mapping.faults;
+      assertThat(mapping.load(0)).isZero();
+      program.write(log, 0, Long.BYTES, 7, true);
+      cluster.pass(SOON);
+    }
+    assertThat(mapping.faults).isZero();
+
+    program.write(log, 0, Long.BYTES, 8, false);
+    program.write(log, 0, Long.BYTES, 9, true);
+    cluster.pass(SOON);
+    assertThat(mapping.load(0)).isEqualTo(8);
+  }
+
   @Test
   void aWriteArrivesAfterItsWriterHasLeft() {
     makeFile("rw");

@@ -1,6 +1,7 @@
 package io.regionfs.daemon.options;
 
 import io.regionfs.fs.Coherence;
+import io.regionfs.fs.FsOptions;
 import io.regionfs.fs.Lifetime;
 import io.regionfs.fuse.transport.Transport;
 import io.regionfs.model.UserInput;
@@ -23,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param passThrough whether the kernel may use the memory of files itself, at their home
  * @param cache whether the kernel may cache other hosts' files under leases
  * @param coherence when mappings are brought up to date
+ * @param twinBytes the most memory for twins; 0: it follows the host's
  * @param dirsync whether a change of names returns only when the metadata service has committed it
  * @param lifetime how long files live that are created through this mount
  * @param squash whose rights are reduced to those of the user nobody
@@ -44,6 +46,7 @@ public record MountFlags(
     boolean passThrough,
     boolean cache,
     Coherence coherence,
+    long twinBytes,
     Lifetime lifetime,
     boolean dirsync,
     Squash squash,
@@ -94,6 +97,7 @@ public record MountFlags(
     boolean passThrough = PASS_THROUGH;
     boolean cache = true;
     Coherence coherence = Coherence.OPEN;
+    long twinBytes = 0;
     Lifetime lifetime = Lifetime.FILE;
     boolean dirsync = false;
     Squash squash = Squash.NONE;
@@ -146,6 +150,8 @@ public record MountFlags(
         cache = name.equals("cache") == isOn(name, option);
       } else if (option.startsWith("coherent=")) {
         coherence = Coherence.parse(MountWords.value(option));
+      } else if (option.startsWith("twins=")) {
+        twinBytes = twinBytes(MountWords.value(option));
       } else if (option.startsWith("lifetime=")) {
         lifetime = Lifetime.parse(MountWords.value(option));
       } else if (KERNEL.containsKey(option)) {
@@ -162,7 +168,7 @@ public record MountFlags(
                 + "' (known: allow_other, ro, soft, timeout=SECONDS, transport=NAME, passthrough,"
                 + " nopassthrough, nocache, coherent=open|notify|none, lifetime=file|owner, sync,"
                 + " dirsync, squash=root|none, read_only_host, noatime, replicas=1|2|3, suid, dev,"
-                + " hard, size=, mode=, uid=, gid=,"
+                + " hard, size=, mode=, uid=, gid=, twins=SIZE,"
                 + " noexec, nonempty, restart, volumes, what only mount(8) uses, and the long options of 'regionfs"
                 + " mount' as memory=4G)");
       }
@@ -176,6 +182,7 @@ public record MountFlags(
         passThrough,
         cache,
         coherence,
+        twinBytes,
         lifetime,
         dirsync,
         squash,
@@ -191,6 +198,20 @@ public record MountFlags(
   /** A switch is on if it stands alone, or else as its value says. */
   private static boolean isOn(String name, String option) {
     return option.indexOf('=') < 0 || UserInput.isOn(name, MountWords.value(option));
+  }
+
+  private static long twinBytes(String text) {
+    long bytes = UserInput.size(text);
+    if (bytes < 16 << 20 || bytes > 1L << 40) {
+      throw new IllegalArgumentException("twins '" + text + "' is not between 16M and 1T");
+    }
+    return bytes;
+  }
+
+  /** The room for twins. Their index takes a 150th of it from the heap, and must fit there. */
+  public long twinRoom(long hostBytes, long heapBytes) {
+    return Math.min(
+        32 * heapBytes, twinBytes != 0 ? twinBytes : Math.max(FsOptions.TWIN_BYTES, hostBytes / 8));
   }
 
   private static Duration seconds(String text) {
@@ -281,6 +302,9 @@ public record MountFlags(
     }
     if (coherence != Coherence.OPEN) {
       words.add("coherent=" + coherence.text());
+    }
+    if (twinBytes != 0) {
+      words.add("twins=" + twinBytes);
     }
     return String.join(",", words);
   }

@@ -12,6 +12,7 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
 import java.time.Duration;
 import java.util.BitSet;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -73,9 +74,10 @@ public final class InodePages {
   /** The reads in progress that will make twins. */
   private final AtomicInteger filling = new AtomicInteger();
 
+  private final AtomicBoolean writtenBack = new AtomicBoolean();
   private final AtomicLong locks = new AtomicLong();
   private final AtomicReference<@Nullable FsException> unreported = new AtomicReference<>();
-  private volatile @Nullable RegionStat updatedTo;
+  private volatile @Nullable Update lastUpdate;
   private volatile boolean deferred;
   private volatile boolean visited;
   private volatile @Nullable Long borrowedUntil;
@@ -199,6 +201,7 @@ public final class InodePages {
    * Writes pages that come back from the kernel. If a page has no twin, all its bytes are written.
    */
   public void write(Region region, long offset, TransferBuffer source, int position, int length) {
+    writtenBack.set(true);
     PageRuns runs = RUNS.get();
     runs.clear();
     long bytes = source.address() + position;
@@ -302,6 +305,11 @@ public final class InodePages {
     }
   }
 
+  /** Whether pages have come back since the last call. */
+  public boolean takeWrittenBack() {
+    return writtenBack.getAndSet(false);
+  }
+
   /** Whether the kernel may keep pages. */
   public boolean mayBeKept() {
     return givenAt.get() >= keptFrom.get();
@@ -326,13 +334,20 @@ public final class InodePages {
     return keptBytes.get();
   }
 
-  /** The file's size and times from before outdated pages were last dropped, if they ever were. */
-  public @Nullable RegionStat updatedTo() {
-    return updatedTo;
+  /**
+   * The file before its outdated pages were dropped.
+   *
+   * @param run see {@link Region#appendRun}
+   * @param settled whether the pages have all changes from before that run
+   */
+  public record Update(RegionStat file, long run, boolean settled) {}
+
+  public @Nullable Update lastUpdate() {
+    return lastUpdate;
   }
 
-  public void onUpdatedTo(RegionStat file) {
-    updatedTo = file;
+  public void onUpdated(Update update) {
+    lastUpdate = update;
   }
 
   /** Counts a lock or unlock that needs the changed pages written back. Returns the count. */

@@ -1,6 +1,8 @@
 package io.regionfs.fs.pages;
 
 import io.regionfs.model.InodeId;
+import java.util.List;
+import java.util.Set;
 
 /** Has the kernel write back and drop the pages that it keeps of files for mappings. */
 public interface PageDropper {
@@ -24,6 +26,14 @@ public interface PageDropper {
    */
   default boolean tryWriteBack(InodeId inode) {
     return false;
+  }
+
+  /**
+   * Begins further write-backs, without waiting for them. That costs almost nothing for unchanged
+   * files. Returns those for which it was possible.
+   */
+  default Set<InodeId> startWriteBacks(List<InodeId> files) {
+    return Set.of();
   }
 
   /** No program has the file open for writing any more. Does not wait. */

@@ -7,7 +7,9 @@ import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -83,6 +85,12 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     if (listener != null) {
       pages.writeBack(listener);
     }
+  }
+
+  /** See {@link PageDropper#startWriteBacks}. */
+  public Set<InodeId> startWriteBacks(List<InodeId> files) {
+    PageDropper listener = kernel;
+    return listener == null ? Set.of() : listener.startWriteBacks(files);
   }
 
   /** Says whether pages of this file may have twins, so that dropping them frees memory. */

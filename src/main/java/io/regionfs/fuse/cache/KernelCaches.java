@@ -30,6 +30,8 @@ import io.regionfs.posix.HostFeatures;
 import io.regionfs.threads.DaemonThreads;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
@@ -107,7 +109,6 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   private final HiddenDirectory hidden;
   private final KernelPermissions permissions;
   private final LongSupplier clock;
-  private volatile @Nullable KernelInodes mounted;
   private volatile @Nullable AttributeRefresh refresh;
   private volatile HostFeatures features = HostFeatures.ALL;
 
@@ -150,7 +151,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     this.pages = new PageInvalidator(channel, waiting, received);
     this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, forced, clock, waiting);
     this.pageCache = new PageCache(fileSystem, pages, notifier, ownCalls, this::changed);
-    this.writeBacks = new WriteBacks(notifier, descriptors, this::openFile, waiting);
+    this.writeBacks = new WriteBacks(notifier, ownCalls, gate, waiting);
     this.permissions = new KernelPermissions(this::shard, ownCalls, waiting);
     this.hidden =
         new HiddenDirectory(
@@ -496,7 +497,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     } else {
       inodes.prepare();
     }
-    mounted = inodes;
+    writeBacks.descriptors().isolate();
     pageCache.mounted(inodes);
     ownCalls.reachBy(inodes);
     refresh = new AttributeRefresh(inodes);
@@ -522,6 +523,11 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   }
 
   @Override
+  public Set<InodeId> startWriteBacks(List<InodeId> files) {
+    return writeBacks.start(files);
+  }
+
+  @Override
   public void endWriteBacks(InodeId inode) {
     writeBacks.end(inode);
   }
@@ -529,11 +535,6 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   @Override
   public boolean hasCurrentPages(InodeId inode) {
     return pageCache.isCurrent(inode);
-  }
-
-  private int openFile(InodeId inode) {
-    KernelInodes inodes = mounted;
-    return inodes == null ? -1 : inodes.openFile(inode);
   }
 
   public WriteBacks writeBacks() {
@@ -569,6 +570,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     pages.close();
     nameInvalidator.close();
     notifier.close();
+    writeBacks.descriptors().close();
     descriptors.close();
   }
 }

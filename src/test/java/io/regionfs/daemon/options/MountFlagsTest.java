@@ -28,6 +28,7 @@ class MountFlagsTest {
                 false,
                 false,
                 Coherence.NONE,
+                0,
                 Lifetime.OWNER,
                 true,
                 Squash.ROOT,
@@ -38,6 +39,17 @@ class MountFlagsTest {
                 false,
                 RootAttributes.NONE,
                 List.of("nosuid")));
+  }
+
+  @Test
+  void theRoomForTwinsFollowsTheHostUnlessItIsGiven() {
+    long gib = 1L << 30;
+    assertThat(MountFlags.NONE.twinRoom(64 * gib, gib)).isEqualTo(8 * gib);
+    assertThat(MountFlags.NONE.twinRoom(gib, gib)).isEqualTo(gib / 4);
+    assertThat(MountFlags.NONE.twinRoom(64 * gib, gib / 16)).isEqualTo(2 * gib);
+    MountFlags given = MountFlags.parse(List.of(MountFlags.parse(List.of("twins=20G")).text()));
+    assertThat(given.twinRoom(64 * gib, gib)).isEqualTo(20 * gib);
+    assertThatThrownBy(() -> MountFlags.parse(List.of("twins=64"))).hasMessageContaining("16M");
   }
 
   @Test
@@ -52,6 +64,7 @@ class MountFlagsTest {
                 true,
                 true,
                 Coherence.OPEN,
+                0,
                 Lifetime.FILE,
                 false,
                 Squash.NONE,

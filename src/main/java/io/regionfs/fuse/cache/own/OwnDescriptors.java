@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiPredicate;
+import java.util.function.LongSupplier;
 import java.util.function.LongUnaryOperator;
 
 /**
@@ -27,6 +28,8 @@ public final class OwnDescriptors implements AutoCloseable {
   private static final long SYS_CLOSE = Architecture.choose(3, 57);
   private static final long SYS_FCNTL = Architecture.choose(72, 25);
   private static final long SYS_STATX = Architecture.choose(332, 291);
+  private static final long SYS_SYNC_FILE_RANGE = Architecture.choose(277, 84);
+  private static final int SYNC_FILE_RANGE_WRITE = 2;
   private static final int AT_FDCWD = -100;
   private static final int F_DUPFD_CLOEXEC = 1030;
   private static final int AT_STATX_FORCE_SYNC = 0x2000;
@@ -76,9 +79,13 @@ public final class OwnDescriptors implements AutoCloseable {
   }
 
   private long call(long number, long a, long b, long c, long d, long e) {
+    return run(() -> IsolatedCalls.make(number, a, b, c, d, e));
+  }
+
+  private long run(LongSupplier work) {
     int self = enter();
     try {
-      return calls.call(number, a, b, c, d, e);
+      return calls.run(work);
     } finally {
       leave(self);
     }
@@ -132,6 +139,28 @@ public final class OwnDescriptors implements AutoCloseable {
 
   public void close(int descriptor) {
     long unused = call(SYS_CLOSE, descriptor, 0, 0, 0);
+  }
+
+  /** Closes a duplicate. On every kernel that writes the changed pages back, and waits for them. */
+  int flush(int file) {
+    return (int)
+        run(
+            () -> {
+              long duplicate = IsolatedCalls.make(SYS_FCNTL, file, F_DUPFD_CLOEXEC, 0, 0, 0);
+              return IsolatedCalls.make(SYS_CLOSE, duplicate, 0, 0, 0, 0);
+            });
+  }
+
+  /** Begins to write the changed pages back. A file without any causes no request. */
+  void startWriting(int[] files) {
+    long unused =
+        run(
+            () -> {
+              for (int file : files) {
+                IsolatedCalls.make(SYS_SYNC_FILE_RANGE, file, 0, 0, SYNC_FILE_RANGE_WRITE, 0);
+              }
+              return 0;
+            });
   }
 
   /** The attributes that the kernel has, without a request. */

@@ -6,37 +6,46 @@ import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.Handle;
+import io.regionfs.fuse.transport.RequestGate;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.LibC;
 import io.regionfs.threads.DaemonThreads;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Has the kernel write back the changed pages of a file, and keep them. FUSE has only a notice that
  * also drops them. After that, the program would fault on each page again, and a direct read into
  * its mapping could end in a page that no longer belongs to the file.
  *
- * <p>So the node opens the file in its own mount ({@link WriteBackThread}). This class answers the
- * requests of that descriptor. The filesystem does not see them. Thread-safe, without locks.
+ * <p>So the node opens the file in its own mount and flushes it. This class answers the requests of
+ * that descriptor. The filesystem does not see them. Thread-safe.
  */
 public final class WriteBacks {
   /** No file of a program has this handle. It needs no state, so it survives a restart. */
   private static final long HANDLE = 0;
 
-  /** Each takes a thread. Further files are opened for each write-back. */
-  private static final int MOST_OPEN = 256;
+  private static final int EBADF = 9;
 
   private final KernelNotifier notifier;
-  private final OwnDescriptors descriptors;
-  private final ToIntFunction<InodeId> reach;
+  private final OwnCalls ownCalls;
+  private final RequestGate gate;
   private final Runnable waiting;
+
+  /** Always isolated: a killed node cannot answer a flush, and no signal ends that wait. */
+  private final OwnDescriptors descriptors;
+
+  private final Executor closing = DaemonThreads.pool(8, "fuse-write-back");
   private final AtomicInteger inFlight = new AtomicInteger();
-  private final Map<InodeId, WriteBackThread> threads = new ConcurrentHashMap<>();
+  private final Map<InodeId, Opened> files = new ConcurrentHashMap<>();
 
   /** By the id of a thread: the file that it is opening. */
   private final Map<Integer, InodeId> opening = new ConcurrentHashMap<>();
@@ -45,43 +54,45 @@ public final class WriteBacks {
   private volatile boolean keepsOpen = true;
 
   /**
-   * @param reach returns an O_PATH descriptor of a file, or a negative number
+   * @param users the calls in progress, and one for {@link #files}
+   */
+  private record Opened(int descriptor, AtomicInteger users) {}
+
+  /**
    * @param waiting called when the calling thread begins to wait for the answers to requests
    */
   public WriteBacks(
-      KernelNotifier notifier,
-      OwnDescriptors descriptors,
-      ToIntFunction<InodeId> reach,
-      Runnable waiting) {
-    this.waiting = waiting;
+      KernelNotifier notifier, OwnCalls ownCalls, RequestGate gate, Runnable waiting) {
     this.notifier = notifier;
-    this.descriptors = descriptors;
-    this.reach = reach;
+    this.ownCalls = ownCalls;
+    this.gate = gate;
+    this.waiting = waiting;
+    this.descriptors = new OwnDescriptors(gate);
+  }
+
+  public OwnDescriptors descriptors() {
+    return descriptors;
   }
 
   /** See {@link io.regionfs.fs.pages.PageDropper#tryWriteBack}. */
   public boolean tryWriteBack(InodeId inode) {
-    if (stopped) {
-      return false;
-    }
-    WriteBackThread thread = threads.computeIfAbsent(inode, this::start);
-    int errno = 0;
+    int errno = EBADF;
     inFlight.incrementAndGet();
     try {
       waiting.run();
-      errno = thread.writeBack().get();
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted at the pages of inode " + inode, e);
-    } catch (ExecutionException e) {
-      throw new IllegalStateException(e);
+      Opened file = use(inode);
+      file = file != null || stopped ? file : open(inode);
+      if (file != null) {
+        errno = -descriptors.flush(file.descriptor);
+        release(file);
+      }
     } finally {
       inFlight.decrementAndGet();
-      if (errno == WriteBackThread.NOT_OPEN || !keepsOpen || threads.size() > MOST_OPEN) {
-        threads.remove(inode, thread);
-        thread.stop();
-      }
     }
-    if (errno > 0) {
+    if (!keepsOpen || errno == EBADF) {
+      end(inode);
+    }
+    if (errno != 0 && errno != EBADF) {
       throw new FsException(
           errno == Errno.ENOSPC.code() ? Errno.ENOSPC : Errno.EIO,
           "mapped pages of inode " + inode + " were not written back");
@@ -89,23 +100,61 @@ public final class WriteBacks {
     return errno == 0;
   }
 
+  /** See {@link io.regionfs.fs.pages.PageDropper#startWriteBacks}. */
+  public Set<InodeId> start(List<InodeId> inodes) {
+    Map<InodeId, Opened> open = new HashMap<>();
+    inodes.forEach(inode -> open.computeIfAbsent(inode, this::use));
+    descriptors.startWriting(open.values().stream().mapToInt(Opened::descriptor).toArray());
+    open.values().forEach(this::release);
+    return open.keySet();
+  }
+
+  private @Nullable Opened use(InodeId inode) {
+    Opened file = files.get(inode);
+    return file != null && file.users.getAndUpdate(users -> users == 0 ? 0 : users + 1) > 0
+        ? file
+        : null;
+  }
+
+  private @Nullable Opened open(InodeId inode) {
+    int path = ownCalls.openFile(inode);
+    if (path < 0) {
+      return null;
+    }
+    gate.enterNeeded(); // until it is closed: the end of the process would flush it
+    int self = LibC.INSTANCE.gettid();
+    opening.put(self, inode);
+    // With O_NONBLOCK, the open does not wait for a program's F_SETLEASE.
+    int descriptor = descriptors.open(ownCalls.descriptors.pathOf(path), LibC.O_NONBLOCK);
+    opening.remove(self);
+    ownCalls.descriptors.close(path);
+    if (descriptor < 0) {
+      gate.leave();
+      return null;
+    }
+    Opened file = new Opened(descriptor, new AtomicInteger(2));
+    release(files.put(inode, file));
+    return file;
+  }
+
+  private void release(@Nullable Opened file) {
+    if (file != null && file.users.decrementAndGet() == 0) {
+      closing.execute(
+          () -> {
+            descriptors.close(file.descriptor);
+            gate.leave();
+          });
+    }
+  }
+
   /** The number of threads that wait for a write-back. */
   public int inFlight() {
     return inFlight.get();
   }
 
-  private WriteBackThread start(InodeId inode) {
-    WriteBackThread thread = new WriteBackThread(inode, descriptors, reach, opening);
-    DaemonThreads.start(thread, "fuse-write-back");
-    return thread;
-  }
-
   /** Closes the node's descriptor of the file, which keeps the mount busy. Does not wait. */
   public void end(InodeId inode) {
-    WriteBackThread thread = threads.remove(inode);
-    if (thread != null) {
-      thread.stop();
-    }
+    release(files.remove(inode));
   }
 
   /** The mount is about to be closed. */
@@ -118,7 +167,7 @@ public final class WriteBacks {
   public void keepOpen(boolean keep) {
     keepsOpen = keep && !stopped;
     if (!keep) {
-      threads.keySet().forEach(this::end);
+      files.keySet().forEach(this::end);
     }
   }
 
@@ -133,7 +182,7 @@ public final class WriteBacks {
       out.send();
       return true;
     }
-    InodeId opened = opening.isEmpty() ? null : opening.get(in.thread());
+    InodeId opened = opening.isEmpty() ? null : opening.get(descriptors.callerOf(in.thread()));
     if (opened == null) {
       return false;
     }

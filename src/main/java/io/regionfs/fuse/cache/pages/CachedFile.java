@@ -66,7 +66,6 @@ final class CachedFile {
 
   private volatile boolean current;
 
-
   /** Whether a lock has corrected the size under a lease that has not ended since. */
   volatile boolean sizeFollowed;
 

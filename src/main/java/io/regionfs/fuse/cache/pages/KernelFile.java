@@ -96,9 +96,9 @@ final class KernelFile {
     private boolean alone;
 
     /** Of a write whose thread has long been waiting for a page, which a READ may hold. */
- private boolean stalled;
+    private boolean stalled;
 
- private boolean taken;
+    private boolean taken;
     private @Nullable Long sentAt;
     private long firstTicks = Long.MAX_VALUE;
 
@@ -129,11 +129,11 @@ final class KernelFile {
   }
 
   final RecentReads reads = new RecentReads();
-  
-/** Whether a descriptor has been opened through which the kernel can get pages. */
- volatile boolean readable;
 
-private final Twins twins;
+  /** Whether a descriptor has been opened through which the kernel can get pages. */
+  volatile boolean readable;
+
+  private final Twins twins;
   private final List<Flight> flights = new ArrayList<>(0);
   private final List<Drop> drops = new ArrayList<>(0);
   private final List<Rise> rises = new ArrayList<>(0);
@@ -267,7 +267,8 @@ private final Twins twins;
     if (early) {
       mayFall(end);
       metEnd = Math.min(metEnd, end);
-      padding = Math.min(padding, end); flights.forEach(flight -> resume(flight, now));
+      padding = Math.min(padding, end);
+      flights.forEach(flight -> resume(flight, now));
     }
     return Step.PROCEED;
   }
@@ -444,9 +445,12 @@ private final Twins twins;
     flight.taken |= thread.isBlocked() && flight.way != Way.WRITE;
     if (sentAt != null) {
       flight.firstTicks = Math.min(flight.firstTicks, thread.userTicks());
-      boolean overdue = (flight.way == Way.WRITE || thread.equals(ThreadState.HIDDEN)) && at - sentAt > TAKING_NANOS;
- if (overdue && thread.isBlocked()) { flight.stalled = true; }
- else if (overdue || thread.isAsleep() || thread.userTicks() - flight.firstTicks > 1) {
+      boolean overdue =
+          (flight.way == Way.WRITE || thread.equals(ThreadState.HIDDEN))
+              && at - sentAt > TAKING_NANOS;
+      if (overdue && thread.isBlocked()) {
+        flight.stalled = true;
+      } else if (overdue || thread.isAsleep() || thread.userTicks() - flight.firstTicks > 1) {
         onEnded(flight, false);
       }
     }
@@ -455,7 +459,8 @@ private final Twins twins;
   /**
    * @param proved whether the kernel has certainly taken the size
    */
-  synchronized void onEnded(Flight flight, boolean proved) { resume(flight, 0);
+  synchronized void onEnded(Flight flight, boolean proved) {
+    resume(flight, 0);
     if (flights.remove(flight) && proved && !flight.isCut() && !flight.taken) {
       least = Math.max(least, flight.assured);
     }
@@ -490,9 +495,14 @@ private final Twins twins;
   }
 
   private void resume(Flight write, long now) {
- if (write.stalled) { write.stalled = false; write.sentAt = now; mayBe(write.size); } }
+    if (write.stalled) {
+      write.stalled = false;
+      write.sentAt = now;
+      mayBe(write.size);
+    }
+  }
 
- private void doubt(long from, long to) {
+  private void doubt(long from, long to) {
     padding = Math.min(padding, from);
     twins.mayBeZeroed(from, to);
   }
@@ -524,6 +534,7 @@ private final Twins twins;
   private boolean isConsistent() {
     return least >= 0
         && least <= Math.min(floor(), Math.max(0, most))
-        && flights.stream().allMatch(one -> one.isCut() || one.taken || one.stalled || one.size <= most);
+        && flights.stream()
+            .allMatch(one -> one.isCut() || one.taken || one.stalled || one.size <= most);
   }
 }

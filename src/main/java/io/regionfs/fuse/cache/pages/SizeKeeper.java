@@ -39,9 +39,9 @@ public final class SizeKeeper {
   private final AtomicInteger lowering = new AtomicInteger();
 
   /** Whether a write holds its page while it waits for the READs of earlier ones. */
-private volatile boolean writeWaits;
+  private volatile boolean writeWaits;
 
-SizeKeeper(KernelFile state, Kernel kernel) {
+  SizeKeeper(KernelFile state, Kernel kernel) {
     this.state = state;
     this.kernel = kernel;
   }
@@ -204,7 +204,9 @@ SizeKeeper(KernelFile state, Kernel kernel) {
   private void dropWritten(PageRequest write, long from, long to) {
     long lastPage = (write.end() - 1) & -PAGE;
     if (from < lastPage) {
-      writeWaits = true; aside(() -> kernel.drop(from, lastPage), () -> false); writeWaits = false;
+      writeWaits = true;
+      aside(() -> kernel.drop(from, lastPage), () -> false);
+      writeWaits = false;
     }
     aside(
         () -> kernel.drop(lastPage, to),

@@ -1,6 +1,5 @@
 package io.regionfs.fuse.cache.pages;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.fuse.cache.pages.ModelKernel.Release;
@@ -19,10 +18,10 @@ class KernelFileTest {
   private static final String MAPPED_LOG =
       "STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, APPEND STAT, READ";
 
-  /**  Commas separate the programs. */
+  /** Commas separate the programs. */
   private static void race(
       Release release, String programs, int seeds, long longestNanos, Consumer<ModelHost> change) {
-    
+
     for (int seed = 0; seed < seeds; seed++) {
       try (ModelHost host =
           new ModelHost(seed, release, new byte[(1 + seed % 5) * ModelRace.RECORD])) {
@@ -33,12 +32,11 @@ class KernelFileTest {
             Stream.of(programs.split(", "))
                 .map(calls -> Stream.of(calls.split(" ")).map(Call::valueOf).toList())
                 .toList());
-        
+
       } catch (AssertionError e) {
         throw new AssertionError(release + ", seed " + seed + ": " + e.getMessage(), e.getCause());
       }
     }
-    
   }
 
   @ParameterizedTest
@@ -72,20 +70,27 @@ class KernelFileTest {
   }
 
   /** The kernel takes no smaller size during its own resize, which may wait for the READ. */
- @ParameterizedTest @ValueSource(strings = {"OTHER_SHORTENS APPEND, SHORTEN LENGTHEN TOUCH", "WRITE SHORTEN OTHER_SHORTENS"})
- void aFileThatTwoHostsResizeKeepsItsBytes(String resizes) {
-   String programs = "STORE_HEADER, STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, STAT, " + resizes;
-   for (Release release : Release.values()) { race(release, programs, SEEDS, Long.MAX_VALUE, host -> {}); }
- }
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"OTHER_SHORTENS APPEND, SHORTEN LENGTHEN TOUCH", "WRITE SHORTEN OTHER_SHORTENS"})
+  void aFileThatTwoHostsResizeKeepsItsBytes(String resizes) {
+    String programs = "STORE_HEADER, STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, STAT, " + resizes;
+    for (Release release : Release.values()) {
+      race(release, programs, SEEDS, Long.MAX_VALUE, host -> {});
+    }
+  }
 
- @Test void readersFindZerosUnlessPaddingIsDropped() {
+  @Test
+  void readersFindZerosUnlessPaddingIsDropped() {
     for (Release release : Release.values()) {
       assertThatThrownBy(
               () ->
                   race(
                       release,
                       "READ, READ, STAT, OTHER_APPENDS",
-                      2000, Long.MAX_VALUE, host -> host.dropsPadding = false))
+                      2000,
+                      Long.MAX_VALUE,
+                      host -> host.dropsPadding = false))
           .hasMessageContaining("read byte");
     }
   }
@@ -95,7 +100,13 @@ class KernelFileTest {
   void appendsBecomeZerosUnlessTheSizeCoversAllTwins(String growth) {
     String programs = "STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, " + growth;
     assertThatThrownBy(
-            () -> race(Release.LINUX_7_3, programs, 2000, Long.MAX_VALUE, host -> host.state.countStorers(-1)))
+            () ->
+                race(
+                    Release.LINUX_7_3,
+                    programs,
+                    2000,
+                    Long.MAX_VALUE,
+                    host -> host.state.countStorers(-1)))
         .hasMessageContaining("stored byte");
   }
 }

@@ -64,7 +64,8 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
     threads = new Interleaving(seed);
     kernel = new ModelKernel(threads, release, this, file.length);
     versions.add(file);
-    state.mayBe(ANY); state.readable = true;
+    state.mayBe(ANY);
+    state.readable = true;
     twins.writable(true);
   }
 

@@ -1,6 +1,5 @@
 package io.regionfs.fuse.cache.pages;
 
-import java.util.function.IntSupplier;
 import static io.regionfs.fuse.cache.pages.KernelFile.ANY;
 import static io.regionfs.fuse.cache.pages.PageRequest.PAGE;
 
@@ -15,6 +14,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 
 /**
  * The page cache of one FUSE inode, after fs/fuse and mm/filemap.c. Comments name the functions.
@@ -161,7 +161,8 @@ final class ModelKernel {
     lockInode();
     zeroGap(size, offset);
     unstable = size < offset + bytes.length;
-    Page page = lock(offset & -PAGE); threads.block(() -> !inWriteBack.contains(page.start));
+    Page page = lock(offset & -PAGE);
+    threads.block(() -> !inWriteBack.contains(page.start));
     System.arraycopy(bytes, 0, page.bytes, (int) (offset % PAGE), bytes.length);
     boolean held = !page.upToDate;
     page.locked = held;
@@ -255,8 +256,10 @@ final class ModelKernel {
     threads.note("read " + start + (answer.isPresent() ? " to " + end : " fails"));
     if (end < Math.min(size, read.end()) && version == asked && !unstable) {
       setSize(end); // fuse_short_read
- }
- if (answer.isEmpty()) { threads.preempt(); }
+    }
+    if (answer.isEmpty()) {
+      threads.preempt();
+    }
   }
 
   /** fuse_writepages. */

@@ -37,7 +37,7 @@ final class ModelRace {
   }
 
   private final ModelHost host;
-private final long longestNanos;
+  private final long longestNanos;
   private final Interleaving threads;
   private final ModelKernel kernel;
   private final Map<Long, Integer> expected = new HashMap<>();
@@ -48,9 +48,8 @@ private final long longestNanos;
   /** The end of the record that a cached write is about to make. Others go on behind it. */
   private long reserved;
 
-  
-
-  ModelRace(ModelHost host, long longestNanos) { this.longestNanos = longestNanos;
+  ModelRace(ModelHost host, long longestNanos) {
+    this.longestNanos = longestNanos;
     this.host = host;
     this.threads = host.threads;
     this.kernel = host.kernel;
