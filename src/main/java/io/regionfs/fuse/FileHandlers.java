@@ -226,7 +226,7 @@ final class FileHandlers implements AutoCloseable {
       int inheritedId = passThrough.join(inode);
       boolean passed = backing != null || inheritedId != PassThrough.NONE;
       if (passed) {
-        caches.pageCache().onPassed(inode);
+        caches.pageCache().revoke(inode); // the kernel changes it without a request
       }
       return new Opened(
           inode,

@@ -55,6 +55,18 @@ public interface Environment {
     boolean unused = await(future, Duration.ofNanos(Long.MAX_VALUE));
   }
 
+  /** As {@link #await}. An interrupt stays set, and does not end the wait. */
+  default boolean awaitUninterruptibly(CompletableFuture<?> future, long mostNanos) {
+    long deadline = nanos() + mostNanos;
+    try {
+      return await(future, Duration.ofNanos(mostNanos));
+    } catch (InterruptedException e) {
+      boolean completed = awaitUninterruptibly(future, deadline - nanos());
+      Thread.currentThread().interrupt();
+      return completed;
+    }
+  }
+
   default void sleep(Duration time) throws InterruptedException {
     boolean unused = await(new CompletableFuture<>(), time);
   }

@@ -70,28 +70,12 @@ class RacingReadersIT extends SharedCluster {
   @Test
   void aMappingKeepsItsPagesUntilTheAppenderOverwritesThem() throws Exception {
     Path here = Files.write(cluster.mnt(1).resolve("appended"), new byte[1 << 20]);
-    String program =
-        """
-        import fcntl, mmap, os, resource, sys, time
-        log, file = os.open(sys.argv[1], os.O_WRONLY | os.O_APPEND), os.open(sys.argv[2], os.O_RDONLY)
-        mapped, deadline, kept = mmap.mmap(file, 0, prot=mmap.PROT_READ), time.time() + 60, 0
-        while kept < 8:
-            assert time.time() < deadline, "appends drop earlier pages"
-            os.write(log, b"line")
-            os.fstat(file)
-            time.sleep(0.1)
-            faults = resource.getrusage(resource.RUSAGE_SELF).ru_majflt
-            assert mapped[0] == 0
-            kept = kept + 1 if faults == resource.getrusage(resource.RUSAGE_SELF).ru_majflt else 0
-        for flags in 0, os.O_APPEND:
-            fcntl.fcntl(log, fcntl.F_SETFL, flags)
-            os.pwrite(log, b"x", 0)
-        while mapped[0] == 0:
-            assert time.time() < deadline, "an append hides an overwrite"
-            time.sleep(0.01)
-        """;
+
     Path there = cluster.mnt(2).resolve(here.getFileName());
-    cluster.shell.run("python3", "-c", program, there, here).succeeded();
+    cluster
+        .shell
+        .run("python3", PROGRAM.resolveSibling("appended_mapping.py"), there, here)
+        .succeeded();
   }
 
   /** The kernel takes the size from the answer to any change of attributes, however old it is. */

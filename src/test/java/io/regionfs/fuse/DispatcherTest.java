@@ -7,6 +7,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
+import io.regionfs.fuse.cache.TestCaches;
 import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.Request;
@@ -46,7 +47,7 @@ class DispatcherTest {
   private final ScheduledExecutorService clock = Executors.newScheduledThreadPool(1);
   private final Interrupts interrupts = new Interrupts(clock);
   private final FakeChannel channel = new FakeChannel();
-  private final KernelCaches caches = new KernelCaches(fileSystem, channel, System::nanoTime);
+  private final KernelCaches caches = TestCaches.of(fileSystem, channel, System::nanoTime);
   private final PassThrough passThrough =
       new PassThrough(
           channel, fileSystem, MountRecords.inMemory(SystemEnvironment.ofProcess()).handles());

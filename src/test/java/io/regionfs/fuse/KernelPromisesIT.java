@@ -7,6 +7,7 @@ import io.regionfs.data.AnonymousBuffer;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
+import io.regionfs.fuse.cache.TestCaches;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.protocol.Opcode;
@@ -139,7 +140,7 @@ class KernelPromisesIT {
     session = FuseSession.mount(directory, FuseOptions.defaults());
     session.handshake(new InitReply(host.fileSystem(), FuseOptions.defaults(), false));
     gate = new Gate(session.channel());
-    caches = new KernelCaches(host.fileSystem(), gate, now::get); // nothing is late
+    caches = TestCaches.of(host.fileSystem(), gate, now::get); // nothing is late
     caches.use(session.agreement().features());
     caches.begin();
     dispatcher =

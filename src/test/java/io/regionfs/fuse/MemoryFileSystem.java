@@ -21,8 +21,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.RegionStat;
-import io.regionfs.posix.HostFeature;
-import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -461,12 +459,9 @@ public class MemoryFileSystem implements FileSystem {
       inode.bytes.read(offset, length, staging.address(), sink); // also if open for writing only
     }
 
-    /** Only kernels before 6.6 cache these files. On others, no size notice disturbs a test. */
     @Override
     public RegionStat stat() {
-      return HostFeatures.ofThisProcess().has(HostFeature.DIRECT_MMAP)
-          ? OpenFile.super.stat()
-          : new RegionStat(inode.bytes.size(), 0, Instant.EPOCH, Instant.EPOCH);
+      return new RegionStat(inode.bytes.size(), 0, Instant.EPOCH, Instant.EPOCH);
     }
 
     @Override

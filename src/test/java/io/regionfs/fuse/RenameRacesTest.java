@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.RenameRaces.Verdict;
 import io.regionfs.fuse.cache.KernelCaches;
+import io.regionfs.fuse.cache.TestCaches;
 import io.regionfs.model.Caller;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -23,7 +24,7 @@ class RenameRacesTest {
   private final FileSystem here = shared.newHost().fileSystem();
   private final FileSystem other = shared.newHost().fileSystem();
   private long now;
-  private final KernelCaches caches = new KernelCaches(here, channel, () -> now);
+  private final KernelCaches caches = TestCaches.of(here, channel, () -> now);
   private final CompletableFuture<Boolean> unlocked = new CompletableFuture<>();
   private final RenameRaces races =
       new RenameRaces(

@@ -9,7 +9,9 @@ import io.regionfs.model.Name;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.LongUnaryOperator;
@@ -27,25 +29,27 @@ import org.jspecify.annotations.Nullable;
 public final class KernelCacheShard {
   private static final long BUSY = Duration.ofSeconds(1).toNanos();
   private static final long PAUSE = Duration.ofMillis(100).toNanos();
-  private static final int FIRST_SLOTS = 64;
-  private static final int MOST_SLOTS = 1 << 15;
+  private static final int MOST_RECORDS = 1 << 14;
   private static final int STRIPES = 256;
   private static final long RETRY_NANOS = TimeUnit.MICROSECONDS.toNanos(100);
-  private static final int FULL = -1;
   private static final long SPREAD = 0xC2B2AE3D27D4EB4FL; // an odd number with mixed bits
 
-  private static final int ATTRIBUTES_UNTIL = 0;
-  private static final int NAMES_UNTIL = 1;
+  private static final class Cached {
+    long attributesUntil;
+    long namesUntil;
 
-  /**
-   * Names of this directory have changed recently: the kernel may not cache any before this time.
-   */
-  private static final int BUSY_UNTIL = 2;
+    /**
+     * Names of this directory have changed recently: the kernel may cache none before this time.
+     */
+    long busyUntil;
 
-  /** 1 if the kernel may have cached ACLs, else 0. They have no time limit. */
-  private static final int ACLS = 3;
+    /** Whether the kernel may have ACLs. They have no time limit. */
+    boolean acls;
 
-  private static final int FIELDS = 4;
+    Cached(long now) {
+      attributesUntil = namesUntil = busyUntil = now;
+    }
+  }
 
   private final KernelNotifier notifier;
   private final KernelNames names;
@@ -69,23 +73,12 @@ public final class KernelCacheShard {
   @GuardedBy("this")
   private final LookupCounts lookups = new LookupCounts();
 
-  /** The inode in each slot, or 0 if the slot is free. Inode numbers begin with 1. */
   @GuardedBy("this")
-  private long[] inodes = new long[FIRST_SLOTS];
+  private final Map<Long, Cached> records = new HashMap<>();
 
-  /** For each slot {@link #FIELDS} numbers. */
+  /** Expired records are removed when there are so many. */
   @GuardedBy("this")
-  private long[] fields = new long[FIRST_SLOTS * FIELDS];
-
-  @GuardedBy("this")
-  private int used;
-
-  /** While {@link #full}: before this time, no thread looks for room again. */
-  @GuardedBy("this")
-  private long fullUntil;
-
-  @GuardedBy("this")
-  private boolean full;
+  private int sweepDue = 32;
 
   /** When expired records were last removed. */
   @GuardedBy("this")
@@ -138,22 +131,22 @@ public final class KernelCacheShard {
    */
   synchronized boolean giveAttributes(long inode, long mark, long now, long nanos) {
     boolean current = attributesDropped[stripe(inode)] <= mark && !names.hasSuspects(inode);
-    int at = current ? claim(inode, now) : FULL;
-    if (at == FULL) {
+    Cached cached = current ? claim(inode, now) : null;
+    if (cached == null) {
       return false;
     }
-    fields[at + ATTRIBUTES_UNTIL] = later(fields[at + ATTRIBUTES_UNTIL], now + nanos);
+    cached.attributesUntil = later(cached.attributesUntil, now + nanos);
     return true;
   }
 
   /** Does the same for a name in this directory. Also refuses if it has changed recently. */
   synchronized KernelNames.@Nullable Entry giveName(
       long directory, Name name, long inode, int thread, long mark, long now, long nanos) {
-    int at = namesDropped[stripe(directory)] <= mark ? claim(directory, now) : FULL;
-    if (at == FULL || fields[at + BUSY_UNTIL] - now > 0) {
+    Cached cached = namesDropped[stripe(directory)] <= mark ? claim(directory, now) : null;
+    if (cached == null || cached.busyUntil - now > 0) {
       return null;
     }
-    fields[at + NAMES_UNTIL] = later(fields[at + NAMES_UNTIL], now + nanos);
+    cached.namesUntil = later(cached.namesUntil, now + nanos);
     return names.add(directory, name, inode, thread, now, nanos);
   }
 
@@ -161,9 +154,9 @@ public final class KernelCacheShard {
    * Records that the kernel will cache ACLs. It does so even if there is no room for the record.
    */
   synchronized void giveAcls(long inode, long now) {
-    int at = claim(inode, now);
-    if (at != FULL) {
-      fields[at + ACLS] = 1;
+    Cached cached = claim(inode, now);
+    if (cached != null) {
+      cached.acls = true;
     }
   }
 
@@ -172,8 +165,8 @@ public final class KernelCacheShard {
   }
 
   synchronized boolean lacksAttributesSince(long inode, long time) {
-    int at = find(inode);
-    return (at == FULL ? sweptAt : fields[at + ATTRIBUTES_UNTIL]) - time < 0;
+    Cached cached = records.get(inode);
+    return (cached == null ? sweptAt : cached.attributesUntil) - time < 0;
   }
 
   /**
@@ -184,10 +177,10 @@ public final class KernelCacheShard {
     int stripe = stripe(inode);
     attributesDropped[stripe] = namesDropped[stripe] = ++drops;
     names.suspect(inode);
-    int at = find(inode);
-    if (at != FULL) {
-      long end = dropAttributes(inode, at, now);
-      markBusy(at, now);
+    Cached cached = records.get(inode);
+    if (cached != null) {
+      long end = dropAttributes(inode, cached, now);
+      markBusy(cached, now);
       awaitDropped(inode, end - now);
     }
   }
@@ -195,9 +188,9 @@ public final class KernelCacheShard {
   /** As {@link #forget}, but the kernel knows of all changes of names. */
   synchronized void changed(long inode, long now) {
     attributesDropped[stripe(inode)] = ++drops;
-    int at = find(inode);
-    if (at != FULL) {
-      awaitDropped(inode, dropAttributes(inode, at, now) - now);
+    Cached cached = records.get(inode);
+    if (cached != null) {
+      awaitDropped(inode, dropAttributes(inode, cached, now) - now);
     }
   }
 
@@ -212,15 +205,13 @@ public final class KernelCacheShard {
     names.suspectAll();
     List<Long> late = new ArrayList<>();
     long end = now;
-    for (int slot = 0; slot < inodes.length; slot++) {
-      if (inodes[slot] != 0) {
-        long ends = dropAttributes(inodes[slot], slot * FIELDS, now);
-        if (ends - now > 0) {
-          late.add(inodes[slot]);
-          end = later(end, ends);
-        }
-        markBusy(slot * FIELDS, now);
+    for (var entry : records.entrySet()) {
+      long ends = dropAttributes(entry.getKey(), entry.getValue(), now);
+      if (ends - now > 0) {
+        late.add(entry.getKey());
+        end = later(end, ends);
       }
+      markBusy(entry.getValue(), now);
     }
     for (long inode : late) {
       awaitDropped(inode, end - now);
@@ -236,14 +227,14 @@ public final class KernelCacheShard {
    * yet; {@code now} if it has dropped them.
    */
   @GuardedBy("this")
-  private long dropAttributes(long inode, int at, long now) {
-    long until = fields[at + ATTRIBUTES_UNTIL];
-    if (until - now <= 0 && fields[at + ACLS] == 0) {
+  private long dropAttributes(long inode, Cached cached, long now) {
+    long until = cached.attributesUntil;
+    if (until - now <= 0 && !cached.acls) {
       return now;
     }
-    fields[at + ACLS] = 0;
+    cached.acls = false;
     boolean known = notifier.dropAttributes(inode);
-    fields[at + ATTRIBUTES_UNTIL] = clock.getAsLong(); // the kernel has used them until here
+    cached.attributesUntil = clock.getAsLong(); // the kernel has used them until here
     return known || !lookups.contains(inode) ? now : later(until, now);
   }
 
@@ -276,105 +267,38 @@ public final class KernelCacheShard {
   }
 
   synchronized void endBusy(long directory, long now) {
-    int at = find(directory);
-    if (at != FULL) {
-      fields[at + BUSY_UNTIL] = now;
+    Cached cached = records.get(directory);
+    if (cached != null) {
+      cached.busyUntil = now;
     }
   }
 
   @GuardedBy("this")
-  private void markBusy(int at, long now) {
-    if (fields[at + NAMES_UNTIL] - now > 0 || fields[at + BUSY_UNTIL] - now > 0) {
-      fields[at + NAMES_UNTIL] = now;
-      fields[at + BUSY_UNTIL] = now + BUSY;
+  private void markBusy(Cached cached, long now) {
+    if (cached.namesUntil - now > 0 || cached.busyUntil - now > 0) {
+      cached.namesUntil = now;
+      cached.busyUntil = now + BUSY;
     }
   }
 
-  /** The index of the inode's fields, or FULL if it has none. */
+  /** The inode's record, which is added if necessary; null if there is no room. */
   @GuardedBy("this")
-  private int find(long inode) {
-    int slot = slot(inode);
-    return inodes[slot] == inode ? slot * FIELDS : FULL;
-  }
-
-  /** The index of the inode's fields, which are added if necessary, or FULL if there is no room. */
-  @GuardedBy("this")
-  private int claim(long inode, long now) {
-    int slot = slot(inode);
-    if (inodes[slot] == inode) {
-      return slot * FIELDS;
-    }
-    if (used >= inodes.length / 2) {
-      if (full && fullUntil - now > 0) {
-        return FULL;
+  private @Nullable Cached claim(long inode, long now) {
+    if (records.size() >= sweepDue && (sweepDue < MOST_RECORDS || now - sweptAt > PAUSE)) {
+      for (var all = records.entrySet().iterator(); all.hasNext(); ) {
+        var entry = all.next();
+        Cached cached = entry.getValue();
+        if (later(later(cached.attributesUntil, cached.namesUntil), cached.busyUntil) - now <= 0) {
+          boolean unused =
+              cached.acls && notifier.dropAttributes(entry.getKey()); // forget() could not
+          all.remove();
+        }
       }
-      full = !makeRoom(now);
-      if (full) {
-        fullUntil = now + PAUSE;
-        return FULL;
-      }
-      slot = slot(inode);
+      sweptAt = now;
+      sweepDue = Math.min(MOST_RECORDS, 2 * records.size() + 32);
     }
-    inodes[slot] = inode;
-    used++;
-    int at = slot * FIELDS;
-    Arrays.fill(fields, at, at + FIELDS, now);
-    fields[at + ACLS] = 0;
-    return at;
-  }
-
-  /** The slot of the inode, or the free one where it belongs. */
-  @GuardedBy("this")
-  private int slot(long inode) {
-    int mask = inodes.length - 1;
-    int slot = (int) ((inode * SPREAD) >>> 32) & mask;
-    while (inodes[slot] != inode && inodes[slot] != 0) {
-      slot = (slot + 1) & mask;
-    }
-    return slot;
-  }
-
-  /**
-   * Removes expired records, and adapts the size of the table to the others.
-   *
-   * @return false if there is still no room
-   */
-  @GuardedBy("this")
-  private boolean makeRoom(long now) {
-    long[] oldInodes = inodes;
-    long[] oldFields = fields;
-    int live = 0;
-    for (int slot = 0; slot < oldInodes.length; slot++) {
-      live += isLive(oldInodes, oldFields, slot, now) ? 1 : 0;
-    }
-    int slots = FIRST_SLOTS;
-    while (slots < 4 * live && slots < MOST_SLOTS) {
-      slots *= 2;
-    }
-    if (live >= slots / 2) {
-      return false;
-    }
-    inodes = new long[slots];
-    fields = new long[slots * FIELDS];
-    used = live;
-    sweptAt = now;
-    for (int slot = 0; slot < oldInodes.length; slot++) {
-      if (isLive(oldInodes, oldFields, slot, now)) {
-        int to = slot(oldInodes[slot]);
-        inodes[to] = oldInodes[slot];
-        System.arraycopy(oldFields, slot * FIELDS, fields, to * FIELDS, FIELDS);
-      } else if (oldInodes[slot] != 0 && oldFields[slot * FIELDS + ACLS] != 0) {
-        boolean unused = notifier.dropAttributes(oldInodes[slot]); // forget() needs the record
-      }
-    }
-    return true;
-  }
-
-  private static boolean isLive(long[] inodes, long[] fields, int slot, long now) {
-    int at = slot * FIELDS;
-    return inodes[slot] != 0
-        && (fields[at + ATTRIBUTES_UNTIL] - now > 0
-            || fields[at + NAMES_UNTIL] - now > 0
-            || fields[at + BUSY_UNTIL] - now > 0);
+    return records.size() < MOST_RECORDS
+        ? records.computeIfAbsent(inode, absent -> new Cached(now))
+        : records.get(inode);
   }
 }

@@ -125,14 +125,6 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   /**
    * @param channel the caller closes it, after this object
    * @param clock as {@link System#nanoTime}
-   */
-  public KernelCaches(FileSystem fileSystem, FuseChannel channel, LongSupplier clock) {
-    this(fileSystem, channel, new RequestGate(), clock, () -> {}, () -> () -> true);
-  }
-
-  /**
-   * @param channel the caller closes it, after this object
-   * @param clock as {@link System#nanoTime}
    * @param waiting called when the calling thread begins to wait for the kernel to drop pages
    * @param received see {@link PageInvalidator}
    */

@@ -3,6 +3,7 @@ package io.regionfs.fuse.cache;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.BackingFile;
 import io.regionfs.fs.FileSystem;
+import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fuse.cache.notices.SizeNotices;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.model.InodeId;
@@ -141,7 +142,7 @@ public final class PassThrough {
     Passed known = passed.getOrDefault(file, inherited.get(inode));
     if (known != null && known.id != NONE && size > 0) {
       sizes.send(channel, inode.value(), size);
-      sizes.dropPage(channel, inode.value(), size);
+      KernelNotifier.invalidate(channel, inode.value(), size - 1, 1); // the notice has left a page
     }
   }
 

@@ -40,7 +40,7 @@ public class KernelCachesTest {
   /** Begins shortly before it overflows, as System.nanoTime may. */
   private final AtomicLong now = new AtomicLong(Long.MAX_VALUE - 3 * SECOND);
 
-  private final KernelCaches caches = new KernelCaches(host.fileSystem(), channel, now::get);
+  private final KernelCaches caches = TestCaches.of(host.fileSystem(), channel, now::get);
 
   KernelCachesTest() {
     host.leaseNanos = LEASE;

@@ -1,5 +1,6 @@
 package io.regionfs.fuse.cache.notices;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
@@ -27,9 +28,6 @@ public final class KernelNotifier implements AutoCloseable {
   private final FuseChannel channel;
 
   @GuardedBy("this")
-  private final long message = Memory.allocate(InvalidInode.END);
-
-  @GuardedBy("this")
   private boolean closed;
 
   /**
@@ -47,15 +45,23 @@ public final class KernelNotifier implements AutoCloseable {
    * @return false if the kernel does not know the inode
    */
   public synchronized boolean dropAttributes(long inode) {
-    if (closed) {
-      return true;
+    return closed || invalidate(channel, inode, -1, 0);
+  }
+
+  /** Also drops pages, unless the offset is negative. See {@link PageInvalidator} for that wait. */
+  @CanIgnoreReturnValue
+  public static boolean invalidate(FuseChannel channel, long inode, long offset, long length) {
+    long notice = Memory.allocate(InvalidInode.END);
+    try {
+      Memory.putLong(notice + InvalidInode.INODE, inode);
+      Memory.putLong(notice + InvalidInode.OFFSET, offset);
+      Memory.putLong(notice + InvalidInode.LENGTH, offset + length < 0 ? 0 : length); // 0: all
+      int errno = write(channel, notice, INVAL_INODE, InvalidInode.END);
+      check(INVAL_INODE, errno);
+      return errno != ENOENT;
+    } finally {
+      Memory.free(notice);
     }
-    Memory.putLong(message + InvalidInode.INODE, inode);
-    Memory.putLong(message + InvalidInode.OFFSET, -1); // no pages
-    Memory.putLong(message + InvalidInode.LENGTH, 0);
-    int errno = write(message, INVAL_INODE, InvalidInode.END);
-    check(INVAL_INODE, errno);
-    return errno != ENOENT;
   }
 
   /**
@@ -74,13 +80,13 @@ public final class KernelNotifier implements AutoCloseable {
       Memory.putInt(notice + InvalidEntry.FLAGS, expireOnly ? InvalidEntry.EXPIRE_ONLY : 0);
       Memory.put(notice + InvalidEntry.NAME, name.bytes(), 0, name.length());
       Memory.putByte(notice + bytes - 1, (byte) 0);
-      check(INVAL_ENTRY, write(notice, INVAL_ENTRY, bytes));
+      check(INVAL_ENTRY, write(channel, notice, INVAL_ENTRY, bytes));
     } finally {
       Memory.free(notice);
     }
   }
 
-  private int write(long notice, int code, int bytes) {
+  static int write(FuseChannel channel, long notice, int code, int bytes) {
     Memory.putInt(notice + Header.LENGTH, bytes);
     Memory.putInt(notice + Header.ERROR, code);
     Memory.putLong(notice + Header.UNIQUE, 0);
@@ -103,9 +109,6 @@ public final class KernelNotifier implements AutoCloseable {
   /** No message is sent after this. */
   @Override
   public synchronized void close() {
-    if (!closed) {
-      closed = true;
-      Memory.free(message);
-    }
+    closed = true;
   }
 }

@@ -1,15 +1,11 @@
 package io.regionfs.fuse.cache.notices;
 
 import io.regionfs.fuse.protocol.FuseChannel;
-import io.regionfs.fuse.protocol.ReplyLayout.Header;
-import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
 import io.regionfs.fuse.transport.SelfRequest;
-import io.regionfs.posix.Memory;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
+import io.regionfs.threads.SystemEnvironment;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -46,7 +42,7 @@ import org.slf4j.LoggerFactory;
  * <p>Before Linux 6.16 the message does not wait for WRITE requests that the kernel sent earlier.
  * Then this class waits for them, see {@link PendingPageWrites}.
  *
- * <p>Thread-safe. Each thread has its own memory for messages, so many can be sent at once.
+ * <p>Thread-safe. Many messages can be sent at once.
  */
 public final class PageInvalidator implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PageInvalidator.class);
@@ -57,9 +53,6 @@ public final class PageInvalidator implements AutoCloseable {
    * messages in progress.
    */
   private static final int CLOSED = 1 << 30;
-
-  /** The length that means "to the end of the file" to the kernel. */
-  private static final long TO_THE_END = 0;
 
   /** After so many self requests, each thread that can run has received one. */
   private static final int MANY_REQUESTS = 64;
@@ -76,9 +69,7 @@ public final class PageInvalidator implements AutoCloseable {
   /** Null if the kernel itself waits for WRITE requests that it sent earlier. */
   private volatile @Nullable SelfRequest selfRequest;
 
-  private final ThreadLocal<ByteBuffer> messages =
-      ThreadLocal.withInitial(
-          () -> ByteBuffer.allocateDirect(InvalidInode.END).order(ByteOrder.nativeOrder()));
+  private final CompletableFuture<Boolean> drained = new CompletableFuture<>();
 
   /**
    * @param channel the caller closes it, after this object
@@ -127,26 +118,16 @@ public final class PageInvalidator implements AutoCloseable {
   }
 
   private void drop(long inode, long offset, long length, boolean saved) {
-    if (length <= 0 || !begin()) {
-      return;
-    }
-    try {
-      waiting.run();
-      long message = Memory.addressOf(messages.get());
-      Memory.putInt(message + Header.LENGTH, InvalidInode.END);
-      Memory.putInt(message + Header.ERROR, KernelNotifier.INVAL_INODE);
-      Memory.putLong(message + Header.UNIQUE, 0);
-      Memory.putLong(message + InvalidInode.INODE, inode);
-      Memory.putLong(message + InvalidInode.OFFSET, offset);
-      Memory.putLong(
-          message + InvalidInode.LENGTH, length > Long.MAX_VALUE - offset ? TO_THE_END : length);
-      KernelNotifier.check(KernelNotifier.INVAL_INODE, channel.tell(message, InvalidInode.END));
-      if (saved) {
-        settle(inode);
-      }
-    } finally {
-      end();
-    }
+    boolean unused =
+        length > 0
+            && whileWaiting(
+                () -> {
+                  KernelNotifier.invalidate(channel, inode, offset, length);
+                  if (saved) {
+                    settle(inode);
+                  }
+                  return true;
+                });
   }
 
   /** The thread that is in the kernel while this one sends a message. */
@@ -154,30 +135,24 @@ public final class PageInvalidator implements AutoCloseable {
     return channel.tellerFor(thread);
   }
 
-  /** Runs work that waits for other requests, as {@link #drop} does. */
-  public <T> T whileWaiting(T whenClosed, Supplier<T> work) {
-    if (!begin()) {
-      return whenClosed;
-    }
+  /** Runs work that waits for other requests, as {@link #drop} does. False after {@link #stop}. */
+  public boolean whileWaiting(BooleanSupplier work) {
     try {
+      if (state.incrementAndGet() >= CLOSED) {
+        return false;
+      }
       waiting.run();
-      return work.get();
+      return work.getAsBoolean();
     } finally {
-      end();
+      if (state.decrementAndGet() == CLOSED) {
+        drained.complete(true);
+      }
     }
   }
 
   /** Makes the size that the kernel knows at least this. Waits as {@link #drop} does. */
   public void raiseSize(long inode, long size) {
-    if (size <= 0 || !begin()) {
-      return;
-    }
-    try {
-      waiting.run();
-      sizes.send(channel, inode, size);
-    } finally {
-      end();
-    }
+    boolean unused = size > 0 && whileWaiting(() -> sizes.send(channel, inode, size));
   }
 
   /**
@@ -214,22 +189,6 @@ public final class PageInvalidator implements AutoCloseable {
     return state.get() >= CLOSED || System.nanoTime() - deadline > 0;
   }
 
-  private boolean begin() {
-    if (state.incrementAndGet() >= CLOSED) {
-      end();
-      return false;
-    }
-    return true;
-  }
-
-  private void end() {
-    if (state.decrementAndGet() == CLOSED) {
-      synchronized (this) {
-        notifyAll();
-      }
-    }
-  }
-
   /** The number of messages in progress. */
   public int inFlight() {
     return state.get() & ~CLOSED;
@@ -248,25 +207,14 @@ public final class PageInvalidator implements AutoCloseable {
   @Override
   public synchronized void close() {
     stop();
-    long deadline = System.nanoTime() + PATIENCE.toNanos();
-    boolean interrupted = false;
-    long left = PATIENCE.toNanos();
-    while (inFlight() > 0 && left > 0) {
-      try {
-        TimeUnit.NANOSECONDS.timedWait(this, left);
-      } catch (InterruptedException e) {
-        interrupted = true;
-      }
-      left = deadline - System.nanoTime();
-    }
+    boolean unused =
+        inFlight() == 0
+            || SystemEnvironment.ofProcess().awaitUninterruptibly(drained, PATIENCE.toNanos());
     sizes.close();
     SelfRequest known = selfRequest;
     selfRequest = null;
     if (known != null && inFlight() == 0) {
       known.close();
-    }
-    if (interrupted) {
-      Thread.currentThread().interrupt();
     }
   }
 }

@@ -1,14 +1,12 @@
 package io.regionfs.fuse.cache.notices;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.Write;
+import io.regionfs.threads.SystemEnvironment;
 import java.util.Map;
-import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
 
 /**
  * The WRITE requests that bring back changed pages of mappings and have not been answered yet.
@@ -18,13 +16,12 @@ import java.util.stream.Collectors;
  * <p>Thread-safe.
  */
 public final class PendingPageWrites {
-  private final Map<Long, Long> inodes = new ConcurrentHashMap<>();
+  private record Pending(long inode, CompletableFuture<Boolean> served) {}
+
+  private final Map<Long, Pending> requests = new ConcurrentHashMap<>();
 
   /** False if the kernel waits itself. Then no request is recorded. */
   private volatile boolean noted;
-
-  @GuardedBy("this")
-  private int waiting;
 
   /** From now on requests are recorded. Called before programs use the mount. */
   void note() {
@@ -34,7 +31,8 @@ public final class PendingPageWrites {
   /** Called when a request was received. */
   public void begin(Request request) {
     if (noted && bringsPages(request)) {
-      inodes.put(request.unique(), request.node().value());
+      requests.put(
+          request.unique(), new Pending(request.node().value(), new CompletableFuture<>()));
     }
   }
 
@@ -46,12 +44,9 @@ public final class PendingPageWrites {
 
   /** Called when a request, of whatever kind, was served. */
   public void end(long request) {
-    if (noted && inodes.remove(request) != null) {
-      synchronized (this) {
-        if (waiting > 0) {
-          notifyAll();
-        }
-      }
+    Pending write = noted ? requests.remove(request) : null;
+    if (write != null) {
+      write.served.complete(true);
     }
   }
 
@@ -63,35 +58,11 @@ public final class PendingPageWrites {
    * @return false if the deadline has passed before
    */
   boolean await(long inode, long deadline) {
-    Set<Long> requests =
-        inodes.entrySet().stream()
-            .filter(entry -> entry.getValue() == inode)
-            .map(Map.Entry::getKey)
-            .collect(Collectors.toSet());
-    return requests.isEmpty() || await(requests, deadline);
-  }
-
-  private synchronized boolean await(Set<Long> requests, long deadline) {
-    boolean interrupted = false;
-    waiting++;
-    try {
-      while (requests.stream().anyMatch(inodes::containsKey)) {
-        long left = deadline - System.nanoTime();
-        if (left <= 0) {
-          return false;
-        }
-        try {
-          TimeUnit.NANOSECONDS.timedWait(this, left);
-        } catch (InterruptedException e) {
-          interrupted = true;
-        }
-      }
-      return true;
-    } finally {
-      waiting--;
-      if (interrupted) {
-        Thread.currentThread().interrupt();
-      }
-    }
+    var served =
+        requests.values().stream().filter(write -> write.inode == inode).map(Pending::served);
+    return SystemEnvironment.ofProcess()
+        .awaitUninterruptibly(
+            CompletableFuture.allOf(served.toArray(CompletableFuture<?>[]::new)),
+            deadline - System.nanoTime());
   }
 }

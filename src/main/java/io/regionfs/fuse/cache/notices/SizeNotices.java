@@ -2,7 +2,6 @@ package io.regionfs.fuse.cache.notices;
 
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
-import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.util.Queue;
@@ -34,38 +33,21 @@ public final class SizeNotices implements AutoCloseable {
   /** Mappings that no thread uses. Only the first half of each is accessible. */
   private final Queue<Long> free = new ConcurrentLinkedQueue<>();
 
-  public void send(FuseChannel channel, long inode, long size) {
+  /** Returns whether the kernel knows the inode. */
+  public boolean send(FuseChannel channel, long inode, long size) {
     Long known = free.poll();
     long mapping = known == null ? map() : known;
     try {
       long message = mapping + HALF - DATA;
-      Memory.putInt(message + Header.LENGTH, DATA + 1);
-      Memory.putInt(message + Header.ERROR, STORE);
-      Memory.putLong(message + Header.UNIQUE, 0);
+
       Memory.putLong(message + INODE, inode);
       Memory.putLong(message + OFFSET, size - 1);
       Memory.putLong(message + LENGTH, 1);
-      int errno = channel.tell(message, DATA + 1);
+      int errno = KernelNotifier.write(channel, message, STORE, DATA + 1);
       KernelNotifier.check(STORE, errno == EFAULT ? 0 : errno);
+      return errno == EFAULT;
     } finally {
       free.add(mapping);
-    }
-  }
-
-  /** Drops the empty page that {@link #send} has left, of a file that has no other pages. */
-  public void dropPage(FuseChannel channel, long inode, long size) {
-    Long known = free.poll();
-    long message = known == null ? map() : known;
-    try {
-      Memory.putInt(message + Header.LENGTH, InvalidInode.END);
-      Memory.putInt(message + Header.ERROR, KernelNotifier.INVAL_INODE);
-      Memory.putLong(message + Header.UNIQUE, 0);
-      Memory.putLong(message + InvalidInode.INODE, inode);
-      Memory.putLong(message + InvalidInode.OFFSET, size - 1);
-      Memory.putLong(message + InvalidInode.LENGTH, 1);
-      KernelNotifier.check(KernelNotifier.INVAL_INODE, channel.tell(message, InvalidInode.END));
-    } finally {
-      free.add(message);
     }
   }
 

@@ -1,14 +1,13 @@
 package io.regionfs.fuse.cache.own;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.threads.DaemonThreads;
-import java.util.ArrayDeque;
-import java.util.LinkedHashSet;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,8 +25,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The inode is opened by its file handle, which every FUSE inode has. If the kernel does not
  * know the inode, there is nothing to refresh. The work is done by a separate thread, because the
- * answer may have to wait for the thread that reports the change. The separate thread ends when
- * there is nothing left to do.
+ * answer may have to wait for the thread that reports the change.
  *
  * <p>Source: fuse_change_attributes and fuse_do_setattr in fs/fuse, utimensat(2).
  */
@@ -38,16 +36,10 @@ public final class AttributeRefresh {
 
   private final KernelInodes inodes;
 
-  @GuardedBy("this")
-  private final Set<InodeId> waiting = new LinkedHashSet<>();
+  private final Set<InodeId> waiting = ConcurrentHashMap.newKeySet();
+  private final Executor thread = DaemonThreads.pool(1, "fuse-refresh");
 
-  @GuardedBy("this")
-  private boolean running;
-
-  /**
-   * The kernel's number of the running thread, or 0. When the thread has ended, a program's thread
-   * may get the same number.
-   */
+  /** The id of the thread that is refreshing an inode, or 0. */
   private volatile int asking;
 
   public AttributeRefresh(KernelInodes inodes) {
@@ -55,11 +47,9 @@ public final class AttributeRefresh {
   }
 
   /** Refreshes the inode soon, in another thread. */
-  public synchronized void refresh(InodeId inode) {
-    waiting.add(inode);
-    if (!running) {
-      running = true;
-      DaemonThreads.execute(this::run, "fuse-refresh");
+  public void refresh(InodeId inode) {
+    if (waiting.add(inode)) {
+      thread.execute(() -> run(inode));
     }
   }
 
@@ -71,21 +61,11 @@ public final class AttributeRefresh {
     return thread != 0 && thread == asking;
   }
 
-  private synchronized ArrayDeque<InodeId> next() {
-    ArrayDeque<InodeId> next = new ArrayDeque<>(waiting);
-    waiting.clear();
-    if (next.isEmpty()) {
-      running = false;
-      asking = 0;
-    }
-    return next;
-  }
-
-  private void run() {
+  private void run(InodeId inode) {
+    waiting.remove(inode);
     asking = LibC.INSTANCE.gettid();
-    for (ArrayDeque<InodeId> next = next(); !next.isEmpty(); next = next()) {
-      next.forEach(this::ask);
-    }
+    ask(inode);
+    asking = 0;
   }
 
   private void ask(InodeId inode) {

@@ -1,5 +1,6 @@
 package io.regionfs.fuse.cache.pages;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
@@ -28,6 +29,9 @@ final class CachedFile {
   /** The requests in {@link CachedFiles#whileChanging}. */
   final AtomicInteger changes = new AtomicInteger();
 
+  /** The small reads since the pages became current. */
+  final AtomicInteger misses = new AtomicInteger();
+
   /** Held while the kernel's size and pages are corrected. Only such work waits for it. */
   final ReentrantLock revalidation = new ReentrantLock();
 
@@ -52,14 +56,11 @@ final class CachedFile {
   private volatile int cachedWriters;
 
   /** The file may change although this node has a lease, or the page cache is off. */
-  private volatile boolean neverCurrent;
+  volatile boolean neverCurrent;
 
-  /** Threads that have opened or locked the file. Empty if there were too many. */
+  /** Threads that have opened or locked the file. */
   @GuardedBy("this")
   private final List<Integer> users = new ArrayList<>(1);
-
-  @GuardedBy("this")
-  private boolean tooManyUsers;
 
   /** Counts the events after which pages may be stale. Written under the monitor. */
   private volatile long generation;
@@ -71,9 +72,6 @@ final class CachedFile {
 
   /** The attributes that the kernel was told last. */
   private volatile @Nullable Attributes told;
-
-  @GuardedBy("this")
-  private int misses;
 
   CachedFile(InodeId inode, MountedKernel mount) {
     this.inode = inode;
@@ -97,7 +95,6 @@ final class CachedFile {
     writers -= write ? 1 : 0;
     if (opens == 0) {
       users.clear();
-      tooManyUsers = false;
     }
   }
 
@@ -110,55 +107,20 @@ final class CachedFile {
   }
 
   synchronized void usedBy(int thread) {
-    if (!tooManyUsers && !users.contains(thread)) {
-      tooManyUsers = users.size() == MOST_USERS;
-      if (tooManyUsers) {
-        users.clear();
-      } else {
-        users.add(thread);
-      }
+    if (users.size() <= MOST_USERS && !users.contains(thread)) {
+      users.add(thread);
     }
   }
 
   /** The threads that have opened or locked the file; empty if they are not all known. */
   synchronized List<Integer> users() {
-    return List.copyOf(users);
+    return users.size() > MOST_USERS ? List.of() : List.copyOf(users);
   }
 
-  /** Adds a reader that does not use the page cache. */
-  synchronized void addDirectReader(OpenFile file) {
+  synchronized void addReader(OpenFile file, boolean cached, boolean write) {
     readers.add(file);
-  }
-
-  /**
-   * Adds a reader that uses the page cache, unless the attributes may be out of date.
-   *
-   * @param since the generation from before the attributes were read
-   */
-  synchronized boolean addCachedReader(
-      OpenFile file, boolean write, Attributes attributes, long since) {
-    if (generation != since) {
-      return false;
-    }
-    addCachedReader(file, write, attributes.size(), attributes);
-    return true;
-  }
-
-  /**
-   * Adds a reader that uses the page cache.
-   *
-   * @param mostSize the kernel's size of the file is at most this
-   * @param attributes null if they are not known
-   */
-  synchronized void addCachedReader(
-      OpenFile file, boolean write, long mostSize, @Nullable Attributes attributes) {
-    readers.add(file);
-    cachedReaders = cachedReaders + 1;
-    cachedWriters = cachedWriters + (write ? 1 : 0);
-    size.mayBe(mostSize);
-    if (told == null) {
-      told = attributes;
-    }
+    cachedReaders = cachedReaders + (cached ? 1 : 0);
+    cachedWriters = cachedWriters + (cached && write ? 1 : 0);
   }
 
   synchronized void removeReader(OpenFile file, boolean cached, boolean write) {
@@ -183,10 +145,6 @@ final class CachedFile {
   synchronized void distrust() {
     neverCurrent = true;
     current = false;
-  }
-
-  boolean isDistrusted() {
-    return neverCurrent;
   }
 
   synchronized void setStorer(OpenFile file, boolean open) {
@@ -228,7 +186,7 @@ final class CachedFile {
         && !neverCurrent
         && readers.stream().allMatch(OpenFile::isUsable)) {
       current = true;
-      misses = 0;
+      misses.set(0);
     }
   }
 
@@ -250,7 +208,8 @@ final class CachedFile {
     return known != null ? known : toldOr(fileSystem.attributes(inode));
   }
 
-  private synchronized Attributes toldOr(Attributes older) {
+  @CanIgnoreReturnValue
+  synchronized Attributes toldOr(Attributes older) {
     if (told == null) {
       told(older);
     }
@@ -259,16 +218,5 @@ final class CachedFile {
 
   synchronized void told(Attributes attributes) {
     told = reader() == null ? null : attributes;
-  }
-
-  /**
-   * Counts a small read of pages. Returns the count, which begins when the pages become current.
-   */
-  synchronized int missed() {
-    return ++misses;
-  }
-
-  synchronized void forgetMisses() {
-    misses = 0;
   }
 }

@@ -53,6 +53,9 @@ final class KernelFile {
   /** For a reader that has been woken to look at the size. No request tells when it has. */
   static final long WAKING_NANOS = Duration.ofMillis(100).toNanos();
 
+  /** A rise that so many threads have seen is long past. */
+  private static final int MOST_THREADS = 1024;
+
   /** After each step but the first two, the caller asks again. */
   enum Step {
     PROCEED,
@@ -428,7 +431,7 @@ final class KernelFile {
         onEnded(flight, !mayContinueWrite);
       }
     }
-    rises.forEach(rise -> rise.seenBy.add(thread));
+    rises.removeIf(rise -> rise.seenBy.add(thread) && rise.seenBy.size() > MOST_THREADS);
   }
 
   synchronized void onSent(Flight answer, long now) {

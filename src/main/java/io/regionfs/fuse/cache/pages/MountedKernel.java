@@ -12,7 +12,6 @@ import io.regionfs.posix.Processes;
 import io.regionfs.posix.ThreadState;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
-import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -87,7 +86,6 @@ final class MountedKernel {
     @Override
     public boolean reach(Consumer<Inode> work) {
       return pages.whileWaiting(
-          false,
           () -> {
             int descriptor = ownCalls.openFile(file.inode);
             if (descriptor >= 0) {
@@ -123,17 +121,7 @@ final class MountedKernel {
 
     @Override
     public boolean await(CompletableFuture<?> future, long nanos) {
-      boolean interrupted = Thread.interrupted();
-      try {
-        return SystemEnvironment.ofProcess().await(future, Duration.ofNanos(nanos));
-      } catch (InterruptedException e) {
-        interrupted = true;
-        return false;
-      } finally {
-        if (interrupted) {
-          Thread.currentThread().interrupt();
-        }
-      }
+      return SystemEnvironment.ofProcess().awaitUninterruptibly(future, nanos);
     }
   }
 

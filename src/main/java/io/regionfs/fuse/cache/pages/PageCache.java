@@ -13,7 +13,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.HandleRecords;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
@@ -116,31 +115,8 @@ public final class PageCache {
 
     boolean write = (flags & LibC.O_ACCMODE) != 0;
     Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, flags);
-    if (created == null) {
-      descriptor.state.size.onRequestOf(thread, false);
-    }
-    if ((flags & LibC.O_TRUNC) != 0) {
-      descriptor.onChanged();
-    }
-    if (created != null) {
-      descriptor.state.size.mayBe(created.size());
-    } else if ((flags & LibC.O_TRUNC) != 0) {
-      descriptor.emptying.set(true);
-      descriptor.state.size.onEmptying(true);
-    }
     try {
-      if (!mapsDirectFiles && isMappable(flags)) {
-        descriptor.beginMappable(created);
-      } else {
-        descriptor.begin(
-            !enabled || created != null || isDirect(flags) || (write && files.wasStreamed(inode)));
-      }
-      if (descriptor.stores
-          && !descriptor.cached
-          && descriptor.state.size.least() == 0
-          && created == null) {
-        descriptor.state.size.mayBe(KernelFile.ANY);
-      }
+      descriptor.begin(flags, created, thread);
     } catch (RuntimeException e) {
       descriptor.close();
       throw e;
@@ -159,14 +135,9 @@ public final class PageCache {
             files.open(known.inode(), known.isWritten(), known.thread()), file, known.flags());
     descriptor.state.size.onInherited();
     descriptor.cached = known.cached();
-    descriptor.reader =
-        known.cached() || (enabled && !known.isWritten() && !isDirect(known.flags()));
-    if (descriptor.cached) {
-      descriptor.state.addCachedReader(file, known.isWritten(), KernelFile.ANY, null);
-    } else if (descriptor.reader) {
-      descriptor.state.addDirectReader(file);
+    if (known.cached() || (enabled && !known.isWritten() && !isDirect(known.flags()))) {
+      descriptor.becomeReader();
     }
-    unleased.update(descriptor.state);
     return descriptor;
   }
 
@@ -217,75 +188,32 @@ public final class PageCache {
       }
     }
 
-    private void begin(boolean direct) {
+    private void begin(int flags, @Nullable Attributes created, int thread) {
+      if ((flags & LibC.O_TRUNC) != 0) {
+        onChanged();
+      }
+      if (created == null) {
+        state.size.onRequestOf(thread, false);
+        if ((flags & LibC.O_TRUNC) != 0) {
+          emptying.set(true);
+          state.size.onEmptying(true);
+        }
+      }
       long since = state.size.begin(false);
       long generation = state.generation();
-      Attributes leased;
-      try {
-        leased = direct ? null : leasedAttributes();
-        if (leased != null && !fileSystem.isCacheable(leased)) {
-          return;
-        }
-      } catch (FsException e) {
-        if (e.errno() == Errno.EINTR) {
-          throw e;
-        }
-        return; // reads will report it
-      }
-      // Most files that are opened empty for writing are about to be filled.
-      cached =
-          leased != null
-              && !(write && leased.size() == 0)
-              && state.addCachedReader(file, write, leased, generation);
-      reader = cached || !(direct || write);
-      if (reader && !cached) {
-        state.addDirectReader(file);
-      }
-      if (leased != null && cached && stores) {
-        state.keeper.raise(leased.size(), since); // cheaper than to observe it at the first READ
-      }
-      begun(generation);
-    }
-
-    /** Makes the descriptor cached, also if its pages cannot be current. */
-    private void beginMappable(@Nullable Attributes created) {
-      long generation = state.generation();
-      long since = state.size.begin(false);
-      Attributes known = created;
-      boolean leased = false;
-      try {
-        if (known == null) {
-          leased = fileSystem.leasedNanos(state.inode) > 0;
-          known = fileSystem.attributes(state.inode);
-        }
-        if (!enabled || fileSystem.changesUnderLeases(known)) {
-          state.distrust();
-        }
-      } catch (FsException e) {
-        if (e.errno() == Errno.EINTR) {
-          throw e;
-        }
-        state.distrust(); // reads will report it
-      }
+      boolean always = !mapsDirectFiles && isMappable(flags);
+      boolean leased = created == null && (!always || fileSystem.leasedNanos(state.inode) > 0);
+      Attributes known = choose(always, flags, created);
       // Without a lease, another host may have shortened the file since the kernel asked.
-      boolean exact = created != null || (leased && generation == state.generation());
-      state.addCachedReader(
-          file, write, known != null && exact ? known.size() : KernelFile.ANY, known);
-      cached = true;
-      reader = true;
-      if (known != null && exact && stores && created == null) {
-        state.keeper.raise(known.size(), since);
+      boolean exact = created != null || (cached && leased && generation == state.generation());
+      if (known != null && exact) {
+        state.size.mayBe(known.size());
+        if (stores && created == null) {
+          state.keeper.raise(known.size(), since); // cheaper than to observe it at the first READ
+        }
+      } else if (cached || (stores && state.size.least() == 0)) {
+        state.size.mayBe(KernelFile.ANY);
       }
-      begun(leased ? generation : NO_GENERATION);
-      if (!leased || !exact || state.isDistrusted()) {
-        dropAttributes.accept(state.inode);
-      }
-    }
-
-    /**
-     * @param generation from before the lease was checked, or none without a lease
-     */
-    private void begun(long generation) {
       // Pages that were read while nobody could change them have no twins.
       boolean current = !write && revalidation.isTrusted(state);
       keepsPages |= current;
@@ -294,11 +222,53 @@ public final class PageCache {
         file.markRead();
       } else if (cached) {
         misses.add(enabled ? 1 : 0);
-        droppedIn = generation;
+        droppedIn = leased ? generation : NO_GENERATION;
       }
-      if (reader) {
-        unleased.update(state);
+      if (cached && (!leased || !exact || state.neverCurrent)) {
+        dropAttributes.accept(state.inode);
       }
+    }
+
+    /**
+     * Decides whether the descriptor is cached. Returns the attributes that it has asked for.
+     *
+     * @param always also if its pages cannot be current
+     */
+    private @Nullable Attributes choose(boolean always, int flags, @Nullable Attributes created) {
+      Attributes known = created;
+      boolean follows = false;
+      cached = always;
+      try {
+        if (always) {
+          known = created != null ? created : fileSystem.attributes(state.inode);
+          if (!enabled || fileSystem.changesUnderLeases(known)) {
+            state.distrust();
+          }
+        } else if (enabled
+            && created == null
+            && !isDirect(flags)
+            && !(write && files.wasStreamed(state.inode))) {
+          known = leasedAttributes();
+          // Most files that are opened empty for writing are about to be filled.
+          cached = known != null && fileSystem.isCacheable(known) && !(write && known.size() == 0);
+          follows = known == null && !write;
+        }
+      } catch (FsException e) { // reads will report it
+        if (e.errno() == Errno.EINTR) {
+          cached = false;
+          throw e;
+        }
+        if (always) {
+          state.distrust();
+        }
+      }
+      if (cached || follows) {
+        becomeReader();
+      }
+      if (cached && known != null) {
+        state.toldOr(known);
+      }
+      return known;
     }
 
     /** Null without a lease. A writer gets one by asking, if it is the only one. */
@@ -378,7 +348,7 @@ public final class PageCache {
     private synchronized void becomeReader() {
       if (!reader) {
         reader = true;
-        state.addDirectReader(file);
+        state.addReader(file, cached, write);
         unleased.update(state);
       }
     }
@@ -479,11 +449,6 @@ public final class PageCache {
     unleased.dropSoon(drop);
   }
 
-  /** The kernel uses the file itself from now on, and changes it without a request. */
-  public void onPassed(InodeId inode) {
-    revoke(inode);
-  }
-
   /**
    * Whether the kernel may cache the attributes of a file that is being written. Under a lease,
    * only its own requests change them.
@@ -548,12 +513,7 @@ public final class PageCache {
 
   /** As {@link #recall}, for all files. */
   public void recallAll() {
-    List<CachedFile> open = new ArrayList<>();
-    for (CachedFile file : files.all()) {
-      if (revoke(file) != null) {
-        open.add(file);
-      }
-    }
+    List<CachedFile> open = files.all().stream().filter(file -> revoke(file) != null).toList();
     if (!open.isEmpty()) {
       unleased.drop(open);
     }

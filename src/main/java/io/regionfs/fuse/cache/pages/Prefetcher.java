@@ -40,7 +40,7 @@ final class Prefetcher {
       return false; // its cached replica decides what is worth fetching
     }
     long size = file.size.most();
-    return file.missed() == Math.max(LEAST_MISSES, size / BYTES_PER_MISS)
+    return file.misses.incrementAndGet() == Math.max(LEAST_MISSES, size / BYTES_PER_MISS)
         && size <= (file.isWritable() ? MOST_WRITABLE_BYTES : MOST_BYTES);
   }
 
@@ -53,12 +53,12 @@ final class Prefetcher {
               inodes.descriptors.whileOpen(() -> read(inodes, file, wanted));
             } finally {
               running.release();
-              file.forgetMisses(); // further ones show that the kernel has dropped the pages
+              file.misses.set(0); // further ones show that the kernel has dropped the pages
             }
           },
           "fuse-prefetch");
     } else {
-      file.forgetMisses();
+      file.misses.set(0);
     }
   }
 

@@ -120,7 +120,9 @@ public final class SizeKeeper {
     void shorten(Kernel.Inode inode, LongSupplier atHome) {
       lowering.incrementAndGet();
       try {
-        blocked = !repeat(() -> lower(inode, atHome) > end || state.most() <= end);
+        observe(inode);
+        blocked =
+            state.most() > end && !repeat(() -> lower(inode, atHome) > end || state.most() <= end);
       } finally {
         lowering.decrementAndGet();
       }

@@ -3,6 +3,7 @@ package io.regionfs.fuse.cache.pages;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.model.FsException;
+import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
@@ -10,13 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,9 +44,8 @@ final class UnleasedFiles implements AutoCloseable {
   private final Revalidation revalidation;
   private final Map<CachedFile, Watch> watches = new ConcurrentHashMap<>();
   private final AtomicBoolean ticking = new AtomicBoolean();
-  private final AtomicInteger looks = new AtomicInteger();
   private final Workers threads =
-      new Workers(SystemEnvironment.ofProcess(), "fuse-pages", Integer.MAX_VALUE);
+      new Workers(SystemEnvironment.ofProcess(), "fuse-pages", MOST_LOOKS);
 
   /** The last drop that took too long. While it lasts, no other one is awaited. */
   private volatile Future<?> late = CompletableFuture.completedFuture(null);
@@ -112,19 +107,9 @@ final class UnleasedFiles implements AutoCloseable {
 
   /** Runs the work in another thread, and waits for it for a moment. */
   void dropSoon(Runnable drop) {
-    try {
-      Future<?> dropped = CompletableFuture.runAsync(drop, threads);
-      try {
-        if (late.isDone()) {
-          dropped.get(DROP_NANOS, TimeUnit.NANOSECONDS);
-        }
-      } catch (TimeoutException e) {
-        late = dropped;
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    } catch (RejectedExecutionException | ExecutionException e) {
-      LOG.debug("Pages were not dropped", e);
+    var dropped = CompletableFuture.runAsync(drop, DaemonThreads.pool("fuse-pages"));
+    if (late.isDone() && !SystemEnvironment.ofProcess().awaitUninterruptibly(dropped, DROP_NANOS)) {
+      late = dropped;
     }
   }
 
@@ -165,8 +150,7 @@ final class UnleasedFiles implements AutoCloseable {
       if (watch.unsettled) {
         watch.due = now; // revoked meanwhile
       }
-    } else if (looks.get() < MOST_LOOKS) {
-      looks.incrementAndGet();
+    } else {
       watch.looking = true;
       threads.executeUnlessClosed(() -> look(file, watch));
     }
@@ -196,7 +180,6 @@ final class UnleasedFiles implements AutoCloseable {
       LOG.debug("Inode {} cannot be looked at: {}", file.inode, e.getMessage());
     } finally {
       watch.looking = false;
-      looks.decrementAndGet();
     }
   }
 

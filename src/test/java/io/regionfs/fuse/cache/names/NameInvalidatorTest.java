@@ -7,6 +7,7 @@ import io.regionfs.fuse.FakeChannel;
 import io.regionfs.fuse.LeasedHost;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.NameGrant;
+import io.regionfs.fuse.cache.TestCaches;
 import io.regionfs.model.Caller;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -35,7 +36,7 @@ class NameInvalidatorTest {
   private final LeasedHost host = shared.newHost();
   private final FileSystem other = shared.newHost().fileSystem();
   private final AtomicLong now = new AtomicLong(Long.MAX_VALUE - SECOND);
-  private final KernelCaches caches = new KernelCaches(host.fileSystem(), channel, now::get);
+  private final KernelCaches caches = TestCaches.of(host.fileSystem(), channel, now::get);
   private final CompletableFuture<Boolean> unlocked = new CompletableFuture<>();
 
   NameInvalidatorTest() {
