@@ -35,6 +35,8 @@ final class ExtendedAttributes {
   private static final String HOME = Metadata.HOME;
   private static final String REPLICAS = Metadata.REPLICAS;
   private static final String STRIPE = Metadata.STRIPE;
+  private static final String VERSION = "regionfs.version";
+  private static final String HOSTS = "regionfs.hosts";
   private static final String REFRESH = "regionfs.refresh";
   private static final String LIFETIME = "regionfs.lifetime";
   private static final String EXPORTER = "regionfs.exporter";
@@ -82,6 +84,8 @@ final class ExtendedAttributes {
     return switch (plain(text)) {
       case FABRIC -> fabric(inode).getBytes(StandardCharsets.UTF_8);
       case HOME -> homes.get(inode);
+      case HOSTS -> homes.lenders();
+      case VERSION -> version(inode).getBytes(StandardCharsets.UTF_8);
       case REPLICAS -> replicas.get(inode);
       case STRIPE -> stripes.get(inode);
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED -> eviction.get(inode, plain(text));
@@ -100,6 +104,18 @@ final class ExtendedAttributes {
         yield metadata.xattr(inode, name);
       }
     };
+  }
+
+  /** Empty during a write session, which lasts as long as any descriptor or mapping can write. */
+  private String version(InodeId inode) {
+    Attributes file = metadata.attributes(inode);
+    if (file.atHome()) {
+      return "";
+    }
+    if (file.storage().dataVersion() == 0) {
+      throw new FsException(Errno.ENODATA, "the inode has no version");
+    }
+    return inode.value() + "-" + Long.toHexString(file.storage().dataVersion());
   }
 
   /**

@@ -13,6 +13,7 @@ import io.regionfs.model.UserInput;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /**
  * The attribute {@code regionfs.home}. Of a file, it is the host that has the bytes, and setting it
@@ -44,6 +45,21 @@ final class HomeAttribute {
       case DIRECTORY -> metadata.xattr(inode, NAME);
       default -> throw new FsException(Errno.ENODATA, "only files and directories have a home");
     };
+  }
+
+  /** The possible homes, a line for each: "here" or "there", its free bytes, and its name. */
+  byte[] lenders() {
+    return metadata.nodes().stream()
+        .filter(ClusterNode::mayTakeFiles)
+        .map(
+            node ->
+                (node.id().equals(self) ? "here " : "there ")
+                    + node.freeBytes()
+                    + " "
+                    + node.name()
+                    + "\n")
+        .collect(Collectors.joining())
+        .getBytes(StandardCharsets.UTF_8);
   }
 
   /** EPERM if the inode is neither file nor directory. EINVAL for a host that is not known. */

@@ -98,7 +98,8 @@ public final class Messages {
         new Attributes.Storage(
             layout(message),
             message.getSealed() ? Seal.SEALED : message.getSealPending() ? Seal.PENDING : Seal.NONE,
-            message.getAtHome()));
+            message.getAtHome(),
+            message.getDataVersion()));
   }
 
   /** The layout of a file. One of version 0 travels in the fields that all releases know. */

@@ -38,7 +38,10 @@ public final class Revision {
   /** The reply to a removal names the hosts of further parts. */
   public static final int NAMES_FREED_PARTS = 4;
 
-  public static final int LATEST = 4;
+  /** A file that is made or written gets a version of its bytes. */
+  public static final int VERSIONS_DATA = 5;
+
+  public static final int LATEST = 5;
 
   private Revision() {}
 }

@@ -26,8 +26,13 @@ public record Attributes(
    * @param layout where the bytes of a file are; {@link Layout#NONE} for other types
    * @param atHome whether the home is the authority on the stat. The one here is then that which
    *     was committed last.
+   * @param dataVersion changes with the bytes of a file that is not at home; 0: not known
    */
-  public record Storage(Layout layout, Seal seal, boolean atHome) {}
+  public record Storage(Layout layout, Seal seal, boolean atHome, long dataVersion) {
+    public Storage(Layout layout, Seal seal, boolean atHome) {
+      this(layout, seal, atHome, 0);
+    }
+  }
 
   public InodeId inode() {
     return identity.inode();

@@ -4,12 +4,14 @@ import static io.regionfs.fs.Files.O_RDONLY;
 import static io.regionfs.fs.Files.O_RDWR;
 import static io.regionfs.fs.Files.O_WRONLY;
 import static io.regionfs.fs.Files.refusal;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.testing.Polling;
 import io.regionfs.testing.Seeds;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -47,6 +49,29 @@ abstract class ClusterContract extends FileSystemContract {
 
   private Files two() {
     return new Files(node(2));
+  }
+
+  private String version(int node, InodeId inode) {
+    return new String(node(node).xattr(inode, "user.regionfs.version".getBytes(UTF_8)), UTF_8);
+  }
+
+  @Test
+  void eachWriteSessionGivesANewVersionAndReadingDoesNot() throws Exception {
+    InodeId inode = node(1).makeFile(InodeId.ROOT, Name.of("a"), 0644, Files.CALLER).inode();
+    List<String> versions = new ArrayList<>(List.of(version(2, inode)));
+    for (Files host : List.of(one(), two(), one())) {
+      try (OpenFile writer = host.open(inode, O_WRONLY)) {
+        assertThat(version(1, inode) + version(2, inode)).isEmpty();
+        host.write(writer, 0, "same");
+      }
+      Polling.await("a version", () -> !version(2, inode).isEmpty());
+      versions.add(version(2, inode));
+      try (OpenFile reader = two().open(inode, O_RDONLY)) {
+        assertThat(two().read(reader, 0, 10)).hasSize(4);
+      }
+      assertThat(versions).endsWith(version(1, inode));
+    }
+    assertThat(versions).doesNotHaveDuplicates().doesNotContain("");
   }
 
   @Test

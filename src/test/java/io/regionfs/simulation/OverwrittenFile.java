@@ -1,5 +1,8 @@
 package io.regionfs.simulation;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.AttributeChange;
@@ -10,7 +13,10 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
@@ -38,6 +44,9 @@ final class OverwrittenFile extends SharedFile {
 
   /** Those under which a change has succeeded. */
   private final List<Holding> proven = new ArrayList<>();
+
+  /** The words that were read, by the version of the file and the range. */
+  private final Map<String, long[]> versioned = new HashMap<>();
 
   private CompletableFuture<Void> lastTurn = CompletableFuture.completedFuture(null);
 
@@ -99,8 +108,12 @@ final class OverwrittenFile extends SharedFile {
       useUnderLock(program, file, choice);
     } else if (takesTurns && mayWrite) {
       useInTurn(program, file, choice);
+    } else if (mayWrite) {
+      useOnce(program, file, choice);
+    } else if (choice % 2 == 0) {
+      readVersion(program, file);
     } else {
-      useOnce(program, file, mayWrite ? choice : FIRST_READ);
+      useOnce(program, file, FIRST_READ);
     }
   }
 
@@ -242,7 +255,8 @@ final class OverwrittenFile extends SharedFile {
     }
   }
 
-  private void read(Program program, OpenFile file, Register range) {
+  @CanIgnoreReturnValue
+  private long[] read(Program program, OpenFile file, Register range) {
     tell(program, "read " + text(range) + " ...");
     Register.Read read = range.beginRead();
     long[] words = program.read(file, range.offset, range.length);
@@ -251,6 +265,7 @@ final class OverwrittenFile extends SharedFile {
     if (!wrong.isEmpty()) {
       fail(wrong);
     }
+    return words;
   }
 
   private static String text(Register range) {
@@ -279,6 +294,25 @@ final class OverwrittenFile extends SharedFile {
   @Override
   void readAll(Program program, OpenFile file) {
     ranges.forEach(range -> read(program, file, range));
+  }
+
+  /** As persist relies on: whoever sees one version before and after a read gets the same bytes. */
+  private void readVersion(Program program, OpenFile file) {
+    Register range = scheduler.oneOf(ranges);
+    String version = version(program);
+    long[] words = read(program, file, range);
+    if (!version.isEmpty() && version.equals(version(program)) && !isLost()) {
+      tell(program, "that is version " + version);
+      long[] earlier = versioned.putIfAbsent(version + " " + text(range), words);
+      if (earlier != null && !Arrays.equals(earlier, words)) {
+        fail("version " + version + " had other bytes at " + text(range));
+      }
+    }
+  }
+
+  private String version(Program program) {
+    byte[] name = "user.regionfs.version".getBytes(UTF_8);
+    return new String(program.node.calls().xattr(Objects.requireNonNull(inode), name), UTF_8);
   }
 
   @Override

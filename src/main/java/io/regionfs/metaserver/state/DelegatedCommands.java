@@ -140,8 +140,22 @@ final class DelegatedCommands {
   }
 
   private RefusedException closeJournal(int node) {
-    delegations.release(node);
+    release(node);
     return new RefusedException(Errno.ENOENT, "the journal is closed");
+  }
+
+  /** The rest of the node's journal may have write sessions of any file that it holds. */
+  private void release(int node) {
+    if (delegations.mayHaveLostCommands(node)) {
+      for (long id : delegations.of(node).toArray()) {
+        Inode file = inodes.get(id);
+        if (file.hasDataVersion() && !Seals.isSealed(file)) {
+          inodes.touch(file);
+          file.distrustDataVersion();
+        }
+      }
+    }
+    delegations.release(node);
   }
 
   private void returnInodes(Delegated batch) {
@@ -215,7 +229,7 @@ final class DelegatedCommands {
     }
     if (batch.getAllReturned()) {
       unsettleDistantFiles(batch.getNode());
-      delegations.release(batch.getNode());
+      release(batch.getNode());
       return;
     }
     returnInodes(batch);

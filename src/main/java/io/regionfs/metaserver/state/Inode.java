@@ -3,6 +3,7 @@ package io.regionfs.metaserver.state;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Relatime;
+import io.regionfs.meta.Revision;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
@@ -56,6 +57,9 @@ class Inode {
   private long ctime;
   private long btime;
 
+  /** Changes at the end of each write session. 0: only older releases have written the file. */
+  private long dataVersion;
+
   /** The nearest directory above it that has a quota; 0: none. See {@link Quotas}. */
   long quota;
 
@@ -104,6 +108,7 @@ class Inode {
     mtime = record.getMtime();
     ctime = record.getCtime();
     btime = record.getBtime();
+    dataVersion = record.getDataVersion();
     quota = record.getQuota();
     if (record.getOpensCount() > 0) {
       opens = new Opens(record.getOpensList(), record.getShared());
@@ -261,6 +266,7 @@ class Inode {
             .setBtime(Messages.time(btime))
             .setHome(home())
             .setAtHome(isAtHome())
+            .setDataVersion(dataVersion)
             .setCapability(hasCapability())
             .setNoXattrs((xattrs == null || xattrs.isEmpty()) && !StoredLayouts.isInXattrs(layout))
             .setDevice(device())
@@ -372,6 +378,32 @@ class Inode {
     allocatedBytes = values.getAllocatedBytes();
     mtime = Messages.nanos(values.getMtime());
     ctime = now.limit(Math.max(ctime, Messages.nanos(values.getCtime())));
+    renewDataVersion(now);
+  }
+
+  /**
+   * A counter would repeat its values after a lost journal, or in another cluster. So the version
+   * is a hash of the times at which it was renewed. Once a file has a version, all replicas know
+   * versions, and commands of any revision renew it.
+   */
+  final void renewDataVersion(Stamp now) {
+    if (hasDataVersion() || now.revision() >= Revision.VERSIONS_DATA) {
+      mixIntoDataVersion(now.nanos());
+    }
+  }
+
+  /** The file may have had write sessions that are not in the log. */
+  final void distrustDataVersion() {
+    assert hasDataVersion() : "inode " + id + " would get a version from an old log";
+    mixIntoDataVersion(-1);
+  }
+
+  final boolean hasDataVersion() {
+    return dataVersion != 0;
+  }
+
+  private void mixIntoDataVersion(long value) {
+    dataVersion = new Fingerprint().add(dataVersion).add(id).add(value).value() | 1;
   }
 
   /**
@@ -407,6 +439,9 @@ class Inode {
       print.add(stored.print());
     }
     StoredLayouts.addTo(print, layout);
+    if (hasDataVersion()) {
+      print.add(dataVersion);
+    }
   }
 
   /** A checksum of the inode, without the names in it. */
@@ -443,6 +478,7 @@ class Inode {
             .setBtime(btime)
             .setHome(home())
             .setAtHome(isAtHome())
+            .setDataVersion(dataVersion)
             .setLinkable(isLinkable())
             .setQuota(quota);
     if (opens != null) {

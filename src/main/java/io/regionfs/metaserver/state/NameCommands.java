@@ -76,6 +76,9 @@ final class NameCommands {
     inodes.quotas().checkRoom(quota, create.getUid());
     Inode inode = make(create, newInode.getAsLong(), parent, now.nanos());
     inode.quota = quota;
+    if (create.getType() == FileType.FILE_TYPE_FILE) {
+      inode.renewDataVersion(now);
+    }
     if (create.hasExporter() && create.getType() == FileType.FILE_TYPE_FILE) {
       inodes.exports().add(inode.id, inode.home(), create.getExporter());
     }
