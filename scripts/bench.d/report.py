@@ -130,6 +130,14 @@ def bucket() -> None:
             figures[f"bucket_{kind}_{row}"] = {"ratio": rate / max(peers.values()), "at_least": least, "MB_per_s": rate, **peers}
 
 
+def shards() -> None:
+    for step in ("persist", "load"):
+        four, one, peer = (median_of(lambda r: loaded(f"shards.{step}.{name}.{r}")["us"] / 1e6)
+                           for name in ("four", "one", "rclone"))
+        figures[f"shards_{step}"] = {"ratio": peer / four, "at_least": 0.9, "s": four, "rclone_s": peer}
+        figures[f"shards_{step}_scaling"] = {"ratio": four / one, "at_most": 1.1, "s": four, "one_host_s": one}
+
+
 def persist() -> None:
     for place in "disk", "bucket":
         for kind in "large", "small":
@@ -567,6 +575,8 @@ if os.path.exists(path("origin.done")):
     origin()
 if os.path.exists(path("bucket.done")):
     bucket()
+if os.path.exists(path("shards.done")):
+    shards()
 if os.path.exists(path("persist.done")):
     persist()
 if os.path.exists(path("objects.done")):

@@ -108,6 +108,9 @@ SECTIONS = (
         **{f"persist_{place}_{kind}": f"`persist` of {kind} files to a {place}, rate vs. `rclone copy`"
            for place in ("disk", "bucket") for kind in ("large", "small")},
         "persist_memory": "memory of `persist` for one file, vs. a file of a quarter of the size"}),
+    Section("shards", "Persisting on four hosts whose links are the limit", {
+        f"shards_{step}{suffix}": f"`{step}` of a shard on each host, {text}" for step in ("persist", "load")
+        for suffix, text in (("", "rate vs. one `rclone copy` on each"), ("_scaling", "time vs. one shard on one host"))}),
     Section("objects", "The import of a bucket", {
         f"objects_{cost}": f"import of ten times as many objects, {cost} for each" for cost in ("time", "heap")}),
     Section("lanes", "Several links", {

@@ -1,4 +1,5 @@
 """A program of scripts/chaos: rotates checkpoints. On host 1 it also runs 'regionfs persist', and checks the generations.
+Host 2 assists, and is killed now and then; the other hosts do not.
 
 usage: persisted.py KIND DIRECTORY HOST HOSTS SEED PAUSE TARGET
 
@@ -89,21 +90,24 @@ def verify(generation: int) -> str:
 
 
 def start_persist() -> "subprocess.Popen[bytes]":
+    role = "--every=3s" if host == "1" else "--assist"
     return subprocess.Popen(
-        ["setpriv", "--pdeathsig", "KILL", REGIONFS, "persist", directory, target, "--every", "3s"],
+        ["setpriv", "--pdeathsig", "KILL", REGIONFS, "persist", directory, target, role],
         stdin=subprocess.DEVNULL, stdout=sys.stderr)
 
 
 def main() -> None:
-    persist = start_persist() if host == "1" else None
+    persist = start_persist() if host in ("1", "2") else None
     verified = 0
     for step in itertools.count(1):
         if select.select([0], [], [], random.uniform(pause / 2, pause))[0]:
             os._exit(0)  # persist is killed with us
         call(rotate if time.monotonic() % PERIOD_SECONDS < WRITING_SECONDS else look, step)
-        if persist:
-            if persist.poll() is not None:  # its first pass has met a fault
-                persist = start_persist()
+        if persist and persist.poll() is not None:  # killed, or its start has met a fault
+            persist = start_persist()
+        if persist and host == "2" and random.randrange(60) == 0:
+            persist.kill()
+        if host == "1":
             for number in sorted(int(Path(path).stem) for path in glob.glob(f"{target}/manifests/*.jsonl")):
                 if number > verified:
                     call(verify, number)

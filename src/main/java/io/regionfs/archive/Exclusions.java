@@ -14,6 +14,9 @@ import java.util.regex.PatternSyntaxException;
 public final class Exclusions {
   public static final Exclusions NONE = new Exclusions(List.of());
 
+  /** Begins the names of persist's own directories, which are always left out. */
+  public static final String OWN_PREFIX = ".regionfs-persist-";
+
   private final List<PathMatcher> matchers;
 
   /**
@@ -34,11 +37,15 @@ public final class Exclusions {
     }
   }
 
-  boolean isEmpty() {
+  public boolean isEmpty() {
     return matchers.isEmpty();
   }
 
   boolean covers(String name) {
+    return name.startsWith(OWN_PREFIX, name.lastIndexOf('/') + 1) || matches(name);
+  }
+
+  public boolean matches(String name) {
     return matchers.stream().anyMatch(one -> one.matches(Path.of("/" + NativeText.shown(name))));
   }
 }

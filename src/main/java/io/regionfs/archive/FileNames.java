@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /** Splits the name of a file in an archive into the names of directories and its own. */
-final class FileNames {
+public final class FileNames {
   private FileNames() {}
 
   /**
@@ -35,12 +35,21 @@ final class FileNames {
   /**
    * The path of a file's directory. Empty for the directory that was saved, and for its entries.
    */
-  static String parent(String path) {
+  public static String parent(String path) {
     return path.substring(0, Math.max(0, path.lastIndexOf('/')));
+  }
+
+  /** As {@link #of}. */
+  public static void requireBelow(String path) {
+    var unused = of(path);
   }
 
   /** A name for what is not complete yet. */
   static String temporary() {
-    return ".regionfs-load-" + Long.toHexString(ThreadLocalRandom.current().nextLong());
+    return temporary(ThreadLocalRandom.current().nextLong());
+  }
+
+  static String temporary(long number) {
+    return ".regionfs-load-" + Long.toHexString(number);
   }
 }

@@ -1,44 +1,33 @@
 package io.regionfs.archive;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.List;
+import java.util.Optional;
 
 /**
- * A file of a {@link TreeSnapshot}. Its descriptor outlasts renames and removals, but freezes no
- * bytes. So a short file is kept in memory, and a longer one is read twice: for its checksum, and
- * by a {@link Reader} that compares. For one thread at a time.
+ * A file of a {@link TreeSnapshot}. A descriptor outlasts renames and removals, but freezes no
+ * bytes. So a subclass proves that the bytes which were read are those of the snapshot. For one
+ * thread at a time, except for the methods that lock the descriptor.
  */
-public final class HeldFile implements AutoCloseable {
-  private static final int SAMPLE_BYTES = 4096;
-
-  /** Holes are noted in blocks of this length. */
-  private static final int BLOCK_BYTES = 64 << 10;
-
-  private static final ByteBuffer ZEROS = ByteBuffer.allocate(BLOCK_BYTES);
+public abstract sealed class HeldFile implements AutoCloseable permits SampledFile, VersionedFile {
   private static final ThreadLocal<ByteBuffer> BUFFER =
       ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(1 << 20));
 
-  private final SavedFile file;
-  private final Checksum checksum = new Checksum();
-  private final BitSet blocksWithData = new BitSet();
-  private long summedBytes;
-  private Version version;
-  private boolean growing;
-  private boolean closed;
+  final int root;
+  private final ArchivedFile described;
 
-  /**
-   * What one look at the file has shown.
-   *
-   * @param head the first bytes
-   * @param tail the checksum of the last bytes
-   */
-  record Version(FileStat stat, ByteBuffer head, long tail) {}
+  @GuardedBy("this")
+  private SavedFile file;
+
+  @GuardedBy("this")
+  private boolean hasGivenWay;
+
+  private volatile String home = "";
 
   enum Change {
     NONE,
@@ -46,169 +35,153 @@ public final class HeldFile implements AutoCloseable {
     OTHER
   }
 
-  private HeldFile(SavedFile file) throws IOException {
+  /** A use of the descriptor. */
+  interface Use<T> {
+    T of(SavedFile open) throws IOException;
+  }
+
+  HeldFile(int root, SavedFile file) {
+    this.root = root;
     this.file = file;
-    this.version = sample(file.stat());
+    this.described = file.described();
   }
 
-  /** The caller closes the result. */
-  static HeldFile open(int root, String name) throws IOException {
-    SavedFile file = SavedFile.open(root, name);
-    try {
-      return new HeldFile(file);
-    } catch (IOException | RuntimeException e) {
-      file.close();
-      throw e;
-    }
-  }
+  /**
+   * As the snapshot has the file. It has a version only if that stands for the snapshot's bytes.
+   */
+  public abstract FileStatus status();
 
-  private Version sample(FileStat stat) throws IOException {
-    if (!stat.isFile()) {
-      return new Version(stat, ByteBuffer.allocate(0), 0);
-    }
-    int length = (int) Math.min(stat.size(), SAMPLE_BYTES);
-    byte[] head = file.read(0, Math.max(1, length)); // a lost file can look empty
-    if (head.length < length) {
+  /** Empty until the file has been read. */
+  public abstract Optional<Digest> digest();
+
+  /** Whether the digest is known to be that of the snapshot's bytes. */
+  public abstract boolean isVerified();
+
+  /** Whether the file was seen to grow since it was opened. */
+  public abstract boolean isGrowing();
+
+  /** How the file with these attributes differs from the held one. */
+  abstract Change compare(FileStat now) throws IOException;
+
+  /** Throws unless a {@link Reader} that has found this has read the snapshot's bytes. */
+  abstract void verify(Digest read) throws IOException;
+
+  void read(ByteBuffer into, long offset) throws IOException {
+    if (use(open -> open.read(into, offset)).hasRemaining()) {
       throw overwritten();
     }
-    long tail =
-        stat.size() == length
-            ? 0
-            : Checksum.of(ByteBuffer.wrap(file.read(stat.size() - length, length)));
-    return new Version(stat, ByteBuffer.wrap(head, 0, length), tail);
   }
 
-  /** How the file with these attributes differs from the held version. */
-  Change compare(FileStat now) throws IOException {
-    FileStat then = version.stat;
-    if (!isSameInode(now) || now.mode() != then.mode() || !sample(then).equals(version)) {
-      return Change.OTHER;
+  /** Opens the file by its name if there is no descriptor. */
+  final synchronized <T> T use(Use<T> use) throws IOException {
+    if (!isOpen()) {
+      try {
+        file = file.reopened(root);
+      } catch (SystemCallException e) {
+        HeldTree.requireRace(name(), e);
+        throw gone();
+      }
+      if (!isSameInode(FilesAt.stat(file.descriptor(), ""))) {
+        close();
+        throw gone();
+      }
     }
-    if (now.isFile() && now.size() != then.size()) {
-      return now.size() > then.size() ? Change.GROWN : Change.OTHER;
-    }
-    return now.modified().equals(then.modified()) ? Change.NONE : Change.OTHER;
+    return use.of(file);
   }
 
-  boolean isSameInode(FileStat other) {
+  private synchronized FileChangedException gone() {
+    return hasGivenWay
+        ? FileChangedException.gaveWay(name())
+        : new FileChangedException(name(), "was removed before it was saved");
+  }
+
+  final synchronized boolean isOpen() {
+    return file.descriptor() >= 0;
+  }
+
+  /** Whether the file takes memory only because it is open. */
+  final synchronized boolean isRemoved() {
+    try {
+      return isOpen() && FilesAt.stat(file.descriptor(), "").links() == 0;
+    } catch (SystemCallException e) {
+      return false; // its reader reports that
+    }
+  }
+
+  final synchronized void giveWay() {
+    hasGivenWay = true;
+    close();
+  }
+
+  final boolean isSameInode(FileStat other) {
     return other.type() == stat().type() && FileIdentity.of(other).equals(FileIdentity.of(stat()));
   }
 
-  /** Returns the former version, for {@link #revertTo}. */
-  Version growTo(FileStat now) throws IOException {
-    Version former = version;
-    version = sample(now);
-    growing = true;
-    return former;
-  }
-
-  void revertTo(Version former) {
-    version = former;
-  }
-
-  /** Extends the checksum to the end of the held version. */
-  void sum() throws IOException {
-    ByteBuffer buffer = BUFFER.get();
-    while (summedBytes < size()) {
-      read(
-          buffer.clear().limit((int) Math.min(buffer.capacity(), size() - summedBytes)),
-          summedBytes);
-      checksum.add(buffer.flip());
-      for (int at = 0; at < buffer.limit(); ) {
-        int length = (int) Math.min(buffer.limit() - at, BLOCK_BYTES - summedBytes % BLOCK_BYTES);
-        if (buffer.slice(at, length).mismatch(ZEROS.slice(0, length)) >= 0) {
-          blocksWithData.set((int) (summedBytes / BLOCK_BYTES));
-        }
-        at += length;
-        summedBytes += length;
-      }
-    }
-  }
-
-  /** As {@link #sum}, after the snapshot's moment: the bytes may be newer than that. */
-  void sumRest() throws IOException {
-    boolean readsFile = summedBytes < size() && size() > SAMPLE_BYTES;
-    sum();
-    if (readsFile && compare(FilesAt.stat(file.descriptor(), "")) == Change.OTHER) {
-      throw overwritten();
-    }
-  }
-
-  private void read(ByteBuffer into, long offset) throws IOException {
-    if (size() <= SAMPLE_BYTES) {
-      into.put(version.head.slice((int) offset, into.remaining()));
-      return;
-    }
-    file.read(into, offset);
-    if (into.hasRemaining()) {
-      throw overwritten();
-    }
-  }
-
-  private FileChangedException overwritten() {
+  final FileChangedException overwritten() {
     return new FileChangedException(name(), "was overwritten while it was saved");
   }
 
-  FileStat stat() {
-    return version.stat;
+  final FileStat stat() {
+    return status().stat();
   }
 
-  public String name() {
-    return file.described().name();
+  public final String name() {
+    return described.name();
   }
 
-  public long size() {
+  public final long size() {
     return stat().isFile() ? stat().size() : 0;
   }
 
-  public long checksum() {
-    return checksum.value();
+  /** The host that stores the file; empty if that is not known. */
+  public final String home() {
+    return home;
   }
 
-  /** Whether the file was seen to grow since it was opened. */
-  public boolean isGrowing() {
-    return growing;
+  final void setHome(String host) {
+    home = host;
   }
 
-  ArchivedFile described() {
-    return file.described().withContents(size(), segments(), stat().modified());
+  /** Without segments: the digest has them. */
+  final ArchivedFile described() {
+    return described.withContents(size(), List.of(), stat().modified());
   }
 
-  private List<Segment> segments() {
-    if (size() > 0 && stat().allocatedBytes() >= size()) {
-      return List.of(new Segment(0, size()));
-    }
-    List<Segment> segments = new ArrayList<>();
-    for (int first = blocksWithData.nextSetBit(0); first >= 0; ) {
-      int end = blocksWithData.nextClearBit(first);
-      long offset = (long) first * BLOCK_BYTES;
-      segments.add(new Segment(offset, Math.min(size(), (long) end * BLOCK_BYTES) - offset));
-      first = blocksWithData.nextSetBit(end);
-    }
-    return segments;
-  }
-
-  public Reader reader() {
+  public final Reader reader() {
     return new Reader();
   }
 
   /** Reads the file from its start. The bytes count only once {@link #finish} has returned. */
   public final class Reader {
-    private final Checksum seen = new Checksum();
-    private long offset;
+    private final Digest.Builder seen = new Digest.Builder();
 
     private Reader() {}
 
     /** Fills the buffer, which must not reach beyond {@link #size}. */
     public void fill(ByteBuffer into) throws IOException {
-      ByteBuffer filled = into.slice();
       try {
-        read(into, offset);
+        add(into);
       } catch (SystemCallException e) {
         throw TreeSnapshot.unreadable(name(), e);
       }
+    }
+
+    private void add(ByteBuffer into) throws IOException {
+      ByteBuffer filled = into.slice();
+      read(into, seen.size());
       seen.add(filled);
-      offset += filled.remaining();
+    }
+
+    boolean isAtEnd() {
+      return seen.size() == size();
+    }
+
+    Digest readRest() throws IOException {
+      while (seen.size() < size()) {
+        ByteBuffer buffer = BUFFER.get();
+        add(buffer.clear().limit((int) Math.min(buffer.capacity(), size() - seen.size())));
+      }
+      return seen.build(stat().allocatedBytes());
     }
 
     /**
@@ -217,27 +190,17 @@ public final class HeldFile implements AutoCloseable {
      * @throws FileChangedException if the bytes were not those of the snapshot
      */
     public void finish() throws IOException {
-      while (offset < size()) {
-        ByteBuffer buffer = BUFFER.get();
-        fill(buffer.clear().limit((int) Math.min(buffer.capacity(), size() - offset)));
-      }
-      if (seen.value() != checksum()) {
-        throw overwritten();
-      }
       try {
-        growing |= FilesAt.stat(file.descriptor(), "").size() > size();
+        verify(readRest());
       } catch (SystemCallException e) {
         throw TreeSnapshot.unreadable(name(), e);
       }
     }
   }
 
-  /** Frees the memory of a file that has been removed. */
+  /** Frees the memory of a file that has been removed. A later read opens the file again. */
   @Override
-  public void close() {
-    if (!closed) {
-      closed = true;
-      file.close();
-    }
+  public synchronized void close() {
+    file = file.closed();
   }
 }

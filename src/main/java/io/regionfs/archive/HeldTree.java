@@ -32,16 +32,17 @@ final class HeldTree implements AutoCloseable {
   private final int root;
   private final Exclusions excluded;
   private final Workers workers;
+  private final HoldPolicy policy;
   private final NameFinder finder;
   private final NavigableMap<String, HeldFile> files = new TreeMap<>();
 
   /**
    * What one sweep has found.
    *
-   * @param grown the former versions of files that have only grown
+   * @param grown the former samples of files that have only grown
    * @param others names that are new, gone or changed in another way
    */
-  record Changes(Map<HeldFile, HeldFile.Version> grown, NavigableSet<String> others) {
+  record Changes(Map<SampledFile, SampledFile.Sample> grown, NavigableSet<String> others) {
     Changes() {
       this(new ConcurrentHashMap<>(), new ConcurrentSkipListSet<>());
     }
@@ -54,7 +55,8 @@ final class HeldTree implements AutoCloseable {
   /**
    * @param progress gets warnings. Its problems do not count: a sweep fails for those that last
    */
-  HeldTree(int root, Exclusions excluded, Workers workers, Progress progress) {
+  HeldTree(int root, Exclusions excluded, HoldPolicy policy, Workers workers, Progress progress) {
+    this.policy = policy;
     this.root = root;
     this.excluded = excluded;
     this.workers = workers;
@@ -74,6 +76,13 @@ final class HeldTree implements AutoCloseable {
 
   /** Looks at these files again, and for new names in those that are directories. */
   Changes sweep(Collection<String> names) throws IOException {
+    Changes changes = compare(names);
+    open(changes.others);
+    return changes;
+  }
+
+  /** As {@link #sweep}, but goes on holding the former files. Only growth is followed. */
+  Changes compare(Collection<String> names) throws IOException {
     Changes changes = new Changes();
     workers.forEach(
         names.stream().map(files::get).filter(Objects::nonNull).toList(),
@@ -85,7 +94,6 @@ final class HeldTree implements AutoCloseable {
             changes.others.add(file.name());
           }
         });
-    open(changes.others);
     return changes;
   }
 
@@ -102,22 +110,29 @@ final class HeldTree implements AutoCloseable {
       return; // excluded names change its time too
     }
     HeldFile.Change change = file.compare(now);
-    if (change == HeldFile.Change.GROWN) {
-      changes.grown.put(file, file.growTo(now));
+    if (change == HeldFile.Change.OTHER && file instanceof VersionedFile) {
+      policy.onChanged(file, now);
+    }
+    if (change == HeldFile.Change.GROWN && file instanceof SampledFile sampled) {
+      changes.grown.put(sampled, sampled.growTo(now));
     } else if (change == HeldFile.Change.OTHER || !now.changed().equals(file.stat().changed())) {
       changes.others.add(name);
     }
   }
 
   /** Holds what has these names now. The name of a directory must precede those below it. */
-  private void open(Set<String> names) throws IOException {
+  void open(Set<String> names) throws IOException {
     Map<String, HeldFile> opened = new ConcurrentHashMap<>();
     try {
       workers.forEach(
           names,
           name -> {
             try {
-              opened.put(name, HeldFile.open(root, name));
+              HeldFile file = policy.open(root, name);
+              opened.put(name, file);
+              if (file.size() > 0) {
+                file.setHome(MountAttributes.home(root, name));
+              }
             } catch (IOException e) {
               requireRace(name, e);
             }
@@ -127,12 +142,52 @@ final class HeldTree implements AutoCloseable {
     }
   }
 
+  private Map<String, HeldFile> below(String name) {
+    return files.subMap(name + '/', name + (char) ('/' + 1));
+  }
+
+  /** The size of what is held under and below a name. */
+  long bytesOf(String name) {
+    return Stream.concat(Stream.ofNullable(files.get(name)), below(name).values().stream())
+        .mapToLong(HeldFile::size)
+        .sum();
+  }
+
+  boolean isDirectory(String name) {
+    HeldFile file = files.get(name);
+    return file != null && file.stat().isDirectory();
+  }
+
+  /** Tells the policy of this file, and of all others that have changed in place. */
+  void noteChanges(String failed) throws IOException {
+    workers.forEach(
+        files.values(),
+        file ->
+            FileStatus.of(root, file.name())
+                .map(FileStatus::stat)
+                .filter(
+                    now ->
+                        file.name().equals(failed) || !now.changed().equals(file.stat().changed()))
+                .ifPresent(now -> policy.onChanged(file, now)));
+  }
+
+  /** Lets go of a directory that has lost its name. */
+  void dropIfGone(String name) throws IOException {
+    try (DeepPath at = DeepPath.of(root, name)) {
+      if (isDirectory(name) && FilesAt.statIfThere(at.directory(), at.path()) == null) {
+        replace(name, null);
+      }
+    } catch (SystemCallException e) {
+      requireRace(name, e);
+    }
+  }
+
   private void replace(String name, @Nullable HeldFile file) {
     HeldFile former = files.remove(name);
     if (former != null) {
       former.close();
       if (file == null || !former.isSameInode(file.stat())) {
-        Map<String, HeldFile> below = files.subMap(name + '/', name + (char) ('/' + 1));
+        Map<String, HeldFile> below = below(name);
         below.values().forEach(HeldFile::close);
         below.clear();
       }

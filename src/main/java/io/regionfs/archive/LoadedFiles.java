@@ -38,7 +38,6 @@ record LoadedFiles(Members reader, Progress progress) {
     try {
       try (out) {
         fill(file, out);
-        reader.verify();
       }
       complete = true;
     } finally {
@@ -58,7 +57,7 @@ record LoadedFiles(Members reader, Progress progress) {
     }
   }
 
-  private void fill(ArchivedFile file, NewFile out) throws IOException {
+  void fill(ArchivedFile file, NewFile out) throws IOException {
     long end = 0;
     for (Segment segment : file.segments()) {
       write(out, segment);
@@ -67,6 +66,7 @@ record LoadedFiles(Members reader, Progress progress) {
     if (end < file.size()) {
       out.extend(file.size());
     }
+    reader.verify();
   }
 
   private void write(NewFile out, Segment segment) throws IOException {

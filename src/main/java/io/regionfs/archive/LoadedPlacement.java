@@ -54,8 +54,12 @@ final class LoadedPlacement {
     return placement;
   }
 
-  /** What to change of a file's directory to make the file. Mostly nothing. */
-  Map<String, String> ofFile(ArchivedFile file, List<String> names) {
+  /**
+   * What to change of a file's directory to make the file. Mostly nothing.
+   *
+   * @param home where the file belongs, unless the target directory chooses; empty: anywhere
+   */
+  Map<String, String> ofFile(ArchivedFile file, List<String> names, String home) {
     Map<String, String> parent = ofParent(names);
     Map<String, String> placement = archived(file, List.of(REPLICAS));
     if (parent.containsKey(REPLICAS)) {
@@ -65,6 +69,9 @@ final class LoadedPlacement {
     if (stripes != null) {
       placement.put(
           STRIPE, stripes.equals(NO_STRIPES) ? defaults.getOrDefault(STRIPE, "") : stripes);
+    }
+    if (!home.isEmpty() && !defaults.containsKey(PlacementAttributes.HOME)) {
+      placement.put(PlacementAttributes.HOME, home);
     }
     parent.forEach(placement::remove);
     return placement;

@@ -26,7 +26,10 @@ public interface Members {
   /** Called after the last bytes of a regular file. The file is discarded if this fails. */
   default void verify() throws IOException {}
 
-  /** Whether it is a problem, and not only a warning, if files cannot be placed as they were. */
+  /**
+   * Whether it is a problem, and not only a warning, if files cannot be placed as they were, or
+   * another user's directory keeps its attributes.
+   */
   default boolean requiresPlacement() {
     return true;
   }

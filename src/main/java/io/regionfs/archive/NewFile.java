@@ -36,6 +36,13 @@ final class NewFile implements AutoCloseable {
     this.descriptor = FilesAt.open(directory, name, FLAGS | LibC.O_CREAT | FilesAt.O_EXCL, MODE);
   }
 
+  /** Takes over the descriptor of an empty file. */
+  NewFile(int directory, String name, int descriptor) {
+    this.directory = directory;
+    this.name = name;
+    this.descriptor = descriptor;
+  }
+
   void write(long address, int length, long offset) throws IOException {
     long written = 0;
     while (written < length) {

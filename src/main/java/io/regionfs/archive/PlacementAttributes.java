@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class PlacementAttributes {
   static final String PREFIX = "user.regionfs.";
+  static final String HOME = "user.regionfs.home";
   static final String REPLICAS = "user.regionfs.replicas";
   static final String STRIPE = "user.regionfs.stripe";
 
@@ -35,8 +36,7 @@ final class PlacementAttributes {
   private static final String STRIPE_COMMENT = "regionfs.stripe=";
   private static final Pattern KIBIBYTES = Pattern.compile("(\\d+x)(\\d{1,9})K");
 
-  private static final List<String> OF_DIRECTORIES =
-      List.of("user.regionfs.home", REPLICAS, STRIPE);
+  private static final List<String> OF_DIRECTORIES = List.of(HOME, REPLICAS, STRIPE);
 
   private PlacementAttributes() {}
 

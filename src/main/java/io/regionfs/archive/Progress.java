@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
 
 /** What has been saved or loaded, and what could not be. Safe for use by many threads. */
 public final class Progress {
@@ -14,6 +15,8 @@ public final class Progress {
   private final LongAdder inodes = new LongAdder();
   private final LongAdder bytes = new LongAdder();
   private final ConcurrentLinkedQueue<Problem> problems = new ConcurrentLinkedQueue<>();
+
+  private volatile @Nullable Progress whole;
 
   /** By their reason, so that there is one line for an archive whose files all have it. */
   private final Map<String, Warning> warnings = Collections.synchronizedMap(new LinkedHashMap<>());
@@ -45,6 +48,16 @@ public final class Progress {
 
   public void bytes(long more) {
     bytes.add(more);
+    if (whole != null) {
+      whole.bytes(more);
+    }
+  }
+
+  /** A progress whose bytes count here too. */
+  public Progress part() {
+    Progress part = new Progress();
+    part.whole = this;
+    return part;
   }
 
   /**
@@ -57,7 +70,7 @@ public final class Progress {
   /**
    * @param name as for {@link #problem}
    */
-  void warning(String name, String reason) {
+  public void warning(String name, String reason) {
     warnings.merge(
         reason,
         new Warning(name.isEmpty() ? "." : NativeText.shown(name), reason, 1),

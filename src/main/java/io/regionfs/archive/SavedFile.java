@@ -1,5 +1,6 @@
 package io.regionfs.archive;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -21,21 +22,30 @@ import org.jspecify.annotations.Nullable;
 record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implements AutoCloseable {
 
   private static final int PERMISSIONS = 07777;
+  private static final int FLAGS = LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW;
 
   /** Opens and describes a file. The caller closes the result. */
   static SavedFile open(int root, String name) throws SystemCallException {
+    return open(root, name, true);
+  }
+
+  /**
+   * @param opens false: only describes the file, without its segments
+   */
+  static SavedFile open(int root, String name, boolean opens) throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, name)) {
-      return open(at, name);
+      return open(at, name, opens);
     }
   }
 
-  private static SavedFile open(DeepPath at, String name) throws SystemCallException {
+  private static SavedFile open(DeepPath at, String name, boolean opens)
+      throws SystemCallException {
     FileStat stat = FilesAt.stat(at.directory(), at.path());
-    if (!stat.isFile()) {
+    if (!stat.isFile() || !opens) {
       return new SavedFile(describe(at, name, stat, List.of()), stat, -1);
     }
-    int flags = LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW;
-    int descriptor = FilesAt.open(at.directory(), at.path(), flags, 0);
+
+    int descriptor = FilesAt.open(at.directory(), at.path(), FLAGS, 0);
     try {
       FileStat opened = FilesAt.stat(descriptor, "");
       List<Segment> segments = segments(descriptor, opened);
@@ -44,6 +54,23 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
       LibC.INSTANCE.close(descriptor);
       throw e;
     }
+  }
+
+  /** With a descriptor of whatever has the name now. */
+  SavedFile reopened(int root) throws SystemCallException {
+    try (DeepPath at = DeepPath.of(root, described.name())) {
+      return new SavedFile(described, stat, FilesAt.open(at.directory(), at.path(), FLAGS, 0));
+    }
+  }
+
+  /** Closes the descriptor, and returns the file without it. */
+  SavedFile closed() {
+    close();
+    return new SavedFile(described, stat, -1);
+  }
+
+  boolean hasVersion(String version) throws SystemCallException {
+    return version.equals(MountAttributes.version(descriptor));
   }
 
   private static ArchivedFile describe(
@@ -136,13 +163,15 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
   }
 
   /** Fills the buffer, unless the file ends before. */
-  void read(ByteBuffer into, long offset) throws SystemCallException {
+  @CanIgnoreReturnValue
+  ByteBuffer read(ByteBuffer into, long offset) throws SystemCallException {
     if (into.isDirect()) {
       int at = into.position();
       into.position(at + read(Memory.addressOf(into) + at, into.remaining(), offset));
     } else {
       into.put(read(offset, into.remaining()));
     }
+    return into;
   }
 
   private int read(long address, int length, long offset) throws SystemCallException {

@@ -8,10 +8,12 @@ import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -45,10 +47,22 @@ public final class TreeLoader implements AutoCloseable {
   /** Directories that evict in the archive, and that had files before the load. */
   private final Set<String> inUse = new HashSet<>();
 
+  /** Existing directories of other users, whose attributes only those can set. */
+  private final Set<String> foreign = new HashSet<>();
+
   /** Of the last file that needed one; the next one often needs the same. */
   private @Nullable StagingDirectory staging;
 
+  /** By the names of their members. */
+  private final Map<String, Reservation> reserved = new HashMap<>();
+
+  private Map<String, String> homes = Map.of();
   private boolean requiresPlacement;
+
+  /** Runs when the directories at the start of the members are made. */
+  public interface Preparation {
+    void run() throws IOException;
+  }
 
   /**
    * @param directory its path
@@ -97,7 +111,7 @@ public final class TreeLoader implements AutoCloseable {
     return present;
   }
 
-  private boolean isPresent(String path) {
+  public boolean isPresent(String path) {
     try {
       List<String> names = FileNames.of(path);
       Integer parent = parentIfThere(names);
@@ -135,10 +149,25 @@ public final class TreeLoader implements AutoCloseable {
 
   /** Makes the members. Those that cannot be made are noted. */
   public void load(Members reader) throws IOException {
+    load(reader, Map.of(), () -> {});
+  }
+
+  /**
+   * @param homes the hosts for some files, by the files' names
+   * @param preparation may {@link #reserve} files, and has to fill or {@link #cancel} them
+   */
+  public void load(Members reader, Map<String, String> homes, Preparation preparation)
+      throws IOException {
+    this.homes = homes;
+    boolean isPrepared = false;
     requiresPlacement = reader.requiresPlacement();
     LoadedFiles files = new LoadedFiles(reader, progress);
     try {
       for (ArchivedFile file = reader.next(); file != null; file = reader.next()) {
+        if (!isPrepared && !file.isDirectory()) {
+          isPrepared = true;
+          preparation.run();
+        }
         try {
           load(file, files);
         } catch (SystemCallException e) {
@@ -151,9 +180,41 @@ public final class TreeLoader implements AutoCloseable {
         }
       }
     } finally {
+      List.copyOf(reserved.values()).forEach(this::cancel);
       removeStaging();
       finishDirectories();
     }
+  }
+
+  /** Empty if that fails. The file is then loaded in its turn, which reports the reason. */
+  public Optional<Reservation> reserve(ArchivedFile file) {
+    try {
+      List<String> names = FileNames.of(file.name());
+      int parent = parent(names);
+      int directory = directoryFor(file, parent, names);
+      String name = Reservation.nameFor(file);
+      if (FilesAt.statIfThere(parent, name) != null) {
+        FilesAt.remove(parent, name, false);
+      }
+      new NewFile(directory, name).close();
+      Reservation reservation = new Reservation(file, FilesAt.stat(directory, name).inode());
+      if (directory != parent) {
+        FilesAt.rename(directory, name, parent, name, true);
+      }
+      reserved.put(file.name(), reservation);
+      return Optional.of(reservation);
+    } catch (SystemCallException | IllegalArgumentException e) {
+      return Optional.empty();
+    }
+  }
+
+  public void cancel(Reservation reservation) {
+    reserved.remove(reservation.file().name());
+    reservation.remove(root, progress);
+  }
+
+  public boolean isReserved(ArchivedFile file) {
+    return reserved.containsKey(file.name());
   }
 
   private void load(ArchivedFile file, LoadedFiles files) throws IOException {
@@ -198,15 +259,19 @@ public final class TreeLoader implements AutoCloseable {
   private void make(ArchivedFile file, List<String> names, boolean replace, LoadedFiles files)
       throws IOException {
     int parent = parent(names);
-    Map<String, String> own = file.isFile() ? placement.ofFile(file, names) : Map.of();
-    int directory = own.isEmpty() ? parent : staging(file, parent, names, own);
-    String name = replace ? FileNames.temporary() : last(names);
-    files.make(file, directory, name);
+    Reservation filled = reserved.remove(file.name());
+    int directory = parent;
+    String name = Reservation.nameFor(file);
+    if (filled == null || !filled.exists(root)) {
+      directory = directoryFor(file, parent, names);
+      name = replace ? FileNames.temporary() : last(names);
+      files.make(file, directory, name);
+    }
     report(file, attributes.apply(file, directory, name));
     if (file.isFile() && LoadedPlacement.lacksStripes(file, directory, name)) {
       progress.warning(file.name(), OTHER_STRIPES);
     }
-    if (replace || directory != parent) {
+    if (!name.equals(last(names)) || directory != parent) {
       try {
         FilesAt.rename(directory, name, parent, last(names), replace);
       } catch (SystemCallException e) {
@@ -216,9 +281,16 @@ public final class TreeLoader implements AutoCloseable {
     }
   }
 
-  /** The descriptor of a directory in which a file gets this placement. */
-  private int staging(ArchivedFile file, int parent, List<String> names, Map<String, String> own)
+  /** The descriptor of a directory in which a file gets its placement. */
+  private int directoryFor(ArchivedFile file, int parent, List<String> names)
       throws SystemCallException {
+    Map<String, String> own =
+        file.isFile()
+            ? placement.ofFile(file, names, homes.getOrDefault(file.name(), ""))
+            : Map.of();
+    if (own.isEmpty()) {
+      return parent;
+    }
     List<String> parentNames = names.subList(0, names.size() - 1);
     if (staging == null || !staging.serves(parentNames, own)) {
       removeStaging();
@@ -237,7 +309,8 @@ public final class TreeLoader implements AutoCloseable {
 
   private void report(ArchivedFile file, List<String> failures) {
     for (String text : failures) {
-      if (!requiresPlacement && text.startsWith(PlacementAttributes.PREFIX)) {
+      if (!requiresPlacement
+          && (text.startsWith(PlacementAttributes.PREFIX) || foreign.contains(file.name()))) {
         progress.warning(file.name(), text);
       } else {
         progress.problem(file.name(), text);
@@ -277,6 +350,9 @@ public final class TreeLoader implements AutoCloseable {
     } else {
       if (old.uid() == LibC.INSTANCE.getuid() && (old.mode() & MINE) != MINE) {
         FilesAt.setMode(parent, name, old.mode() | MINE); // until it gets the member's mode
+      }
+      if (LibC.INSTANCE.getuid() != 0 && old.uid() != LibC.INSTANCE.getuid()) {
+        foreign.add(file.name());
       }
       attributes.noteExisting(parent, name);
     }

@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -27,10 +28,11 @@ public final class TreeSnapshot implements AutoCloseable {
   private static final int EIO = 5;
   private static final int EMFILE = 24;
 
-  /** A snapshot fails when it has used up both the sweeps and the time. */
+  /** A search for a moment ends when it has used up both the sweeps and its time. */
   private static final int LEAST_SWEEPS = 50;
 
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration EXACT_PATIENCE = Duration.ofSeconds(2);
+  private static final Duration LOOSE_PATIENCE = Duration.ofSeconds(5);
 
   /** After so many sweeps with nothing but growth, the files are taken for independent logs. */
   private static final int MOST_GROWING_SWEEPS = 20;
@@ -40,15 +42,20 @@ public final class TreeSnapshot implements AutoCloseable {
   private final Progress progress = new Progress();
   private final Set<String> busy = new HashSet<>();
   private final List<Member> members = new ArrayList<>();
+  private final RestlessDirectories restless;
   private int sweeps;
+  private long momentNanos;
+  private boolean isExact = true;
 
   /**
+   * @param file without segments
    * @param contents of a regular file, at the first of its names
    */
   public record Member(ArchivedFile file, @Nullable HeldFile contents) {}
 
-  private TreeSnapshot(int root, Exclusions excluded, Workers workers) {
-    this.tree = new HeldTree(root, excluded, workers, progress);
+  private TreeSnapshot(int root, Exclusions excluded, HoldPolicy policy, Workers workers) {
+    this.tree = new HeldTree(root, excluded, policy, workers, progress);
+    this.restless = new RestlessDirectories(tree);
     this.workers = workers;
   }
 
@@ -57,15 +64,20 @@ public final class TreeSnapshot implements AutoCloseable {
    * @throws FileChangedException if another attempt may succeed
    */
   @MustBeClosed
-  public static TreeSnapshot take(int root, Exclusions excluded, Workers workers)
+  public static TreeSnapshot take(int root, Exclusions excluded, HoldPolicy policy, Workers workers)
       throws IOException {
-    TreeSnapshot snapshot = new TreeSnapshot(root, excluded, workers);
+    TreeSnapshot snapshot = new TreeSnapshot(root, excluded, policy, workers);
     try {
       snapshot.tree.openAll();
       snapshot.sumAhead();
       snapshot.findMoment();
       snapshot.describe();
       return snapshot;
+    } catch (FileChangedException e) {
+      try (snapshot) {
+        snapshot.onFailure(e);
+      }
+      throw e;
     } catch (IOException | RuntimeException e) {
       snapshot.close();
       throw e;
@@ -75,7 +87,7 @@ public final class TreeSnapshot implements AutoCloseable {
   /** Bytes that are the same before and after the moment are right, whatever the times say. */
   private void sumAhead() throws IOException {
     workers.forEach(
-        firstNames().values(),
+        sampled(firstNames()),
         file -> {
           try {
             file.sum();
@@ -91,13 +103,87 @@ public final class TreeSnapshot implements AutoCloseable {
     return first;
   }
 
+  private static List<SampledFile> sampled(Map<FileIdentity, HeldFile> files) {
+    return files.values().stream()
+        .filter(SampledFile.class::isInstance)
+        .map(SampledFile.class::cast)
+        .toList();
+  }
+
   private void findMoment() throws IOException {
-    long deadline = System.nanoTime() + PATIENCE.toNanos();
-    List<String> quiet;
-    do {
-      sweepBusyNames(deadline);
-      quiet = tree.files().keySet().stream().filter(name -> !busy.contains(name)).toList();
-    } while (!sweep(quiet, deadline).names().isEmpty());
+    restless.onHeld(tree.files().keySet());
+    long deadline = System.nanoTime() + EXACT_PATIENCE.toNanos();
+    try {
+      do {
+        sweepBusyNames(deadline);
+        momentNanos = System.nanoTime();
+      } while (!sweep(idleNames(), deadline).names().isEmpty());
+    } catch (FileChangedException e) {
+      findLooseMoment();
+    }
+  }
+
+  private List<String> idleNames() {
+    return tree.files().keySet().stream().filter(name -> !busy.contains(name)).toList();
+  }
+
+  /**
+   * Takes the small entries of restless directories in one sweep, around which nothing else
+   * changes.
+   */
+  private void findLooseMoment() throws IOException {
+    isExact = false;
+    sweeps = 0;
+    long deadline = System.nanoTime() + LOOSE_PATIENCE.toNanos();
+    boolean isFound = false;
+    while (!isFound) {
+      momentNanos = System.nanoTime();
+      HeldTree.Changes changes = tree.compare(busy);
+      boolean wereSmall = restless.explain(changes.others());
+      Set<String> files = new HashSet<>(changes.others());
+      files.retainAll(tree.files().keySet());
+      tree.open(changes.others());
+      note(changes, deadline);
+      files.removeAll(tree.files().keySet());
+      isFound =
+          wereSmall
+              && restless.explain(changes.others())
+              && staysAsHeld(busy, files, deadline)
+              && staysAsHeld(idleNames(), files, deadline);
+    }
+    restless
+        .names()
+        .forEach(
+            name ->
+                progress.warning(
+                    name,
+                    "its names change without a pause, so its small files are not saved at one moment"));
+  }
+
+  /**
+   * @param missed names that could not be opened again. A file that was only being rewritten must
+   *     not be left out
+   */
+  private boolean staysAsHeld(Collection<String> names, Set<String> missed, long deadline)
+      throws IOException {
+    HeldTree.Changes changes = tree.compare(names);
+    changes.grown().forEach(SampledFile::revertTo);
+    boolean hasBytes =
+        changes.others().stream()
+            .noneMatch(
+                name ->
+                    missed.contains(name)
+                        || (tree.files().get(name) instanceof VersionedFile file
+                            && !file.isOpen()
+                            && !file.isVerified()));
+    if (!hasBytes || !restless.explain(changes.others())) {
+      note(changes, deadline);
+      return false;
+    }
+    for (String name : changes.others()) {
+      tree.dropIfGone(name);
+    }
+    return true;
   }
 
   /**
@@ -106,7 +192,7 @@ public final class TreeSnapshot implements AutoCloseable {
    * could claim.
    */
   private void sweepBusyNames(long deadline) throws IOException {
-    Map<HeldFile, HeldFile.Version> earlier = Map.of();
+    Map<SampledFile, SampledFile.Sample> earlier = Map.of();
     int growingSweeps = 0;
     while (true) {
       HeldTree.Changes changes = sweep(busy, deadline);
@@ -116,8 +202,8 @@ public final class TreeSnapshot implements AutoCloseable {
       growingSweeps = changes.others().isEmpty() ? growingSweeps + 1 : 0;
       boolean allGoOn = changes.grown().keySet().containsAll(earlier.keySet());
       if (growingSweeps >= (allGoOn ? 3 : MOST_GROWING_SWEEPS)) {
-        changes.grown().forEach(HeldFile::revertTo);
-        earlier.forEach(HeldFile::revertTo);
+        changes.grown().forEach(SampledFile::revertTo);
+        earlier.forEach(SampledFile::revertTo);
         return;
       }
       earlier = changes.grown();
@@ -126,6 +212,14 @@ public final class TreeSnapshot implements AutoCloseable {
 
   private HeldTree.Changes sweep(Collection<String> names, long deadline) throws IOException {
     HeldTree.Changes changes = tree.sweep(names);
+    note(changes, deadline);
+    return changes;
+  }
+
+  private void note(HeldTree.Changes changes, long deadline) throws FileChangedException {
+    if (!changes.others().isEmpty()) {
+      restless.onChanged(changes.others());
+    }
     busy.addAll(changes.names());
     changes.others().forEach(name -> busy.add(FileNames.parent(name)));
     busy.retainAll(tree.files().keySet());
@@ -134,13 +228,12 @@ public final class TreeSnapshot implements AutoCloseable {
         && System.nanoTime() - deadline > 0) {
       throw new FileChangedException(changes.others().last(), "keeps changing");
     }
-    return changes;
   }
 
   private void describe() throws IOException {
     Map<FileIdentity, HeldFile> firstNames = firstNames();
     workers.forEach(
-        firstNames.values(),
+        sampled(firstNames),
         file -> {
           try {
             file.sumRest();
@@ -167,8 +260,9 @@ public final class TreeSnapshot implements AutoCloseable {
     String remedy =
         switch (cause.errno()) {
           case EIO ->
-              ": if its host is lost, remove what 'regionfs find --lost' lists, or replace it by 'regionfs load --overwrite'";
-          case EMFILE -> ": all files are open at once, so raise 'ulimit -Hn' above their number";
+              ": if its host is lost, 'regionfs load --overwrite' brings back the stored copy; without one, remove the whole checkpoint that the file belongs to";
+          case EMFILE ->
+              ": all files without a version are open at once, so raise 'ulimit -Hn' above their number";
           case HeldTree.ESTALE ->
               ": it was probably removed while this host was cut off: persist again";
           default -> "";
@@ -180,6 +274,26 @@ public final class TreeSnapshot implements AutoCloseable {
   /** Sorted by name. The first is the directory itself. */
   public List<Member> members() {
     return Collections.unmodifiableList(members);
+  }
+
+  /** The regular files, each under its first name. */
+  public List<HeldFile> files() {
+    return members.stream().map(Member::contents).filter(Objects::nonNull).toList();
+  }
+
+  /** The time since the moment. */
+  public Duration age() {
+    return Duration.ofNanos(System.nanoTime() - momentNanos);
+  }
+
+  /** False if small files of directories that never rest were taken at other moments. */
+  public boolean isExact() {
+    return isExact;
+  }
+
+  /** Brings {@link HoldPolicy#changing} up to date. */
+  public void onFailure(FileChangedException failure) throws IOException {
+    tree.noteChanges(failure.name());
   }
 
   /** About what is left out. */

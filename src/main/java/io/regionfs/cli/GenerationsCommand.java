@@ -6,7 +6,9 @@ import io.regionfs.cli.persist.Targets;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.persist.Generation;
+import io.regionfs.persist.History;
 import io.regionfs.persist.Manifest;
+import io.regionfs.persist.Stability;
 import io.regionfs.persist.Target;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -30,7 +32,8 @@ import picocli.CommandLine.Spec;
       "List the generations that 'persist' has written.",
       "%nThe newest is last. LOCATION is the directory in TARGET that has all files of the"
           + " generation, or else the manifest that says where each is. The exit code is 1 if a"
-          + " manifest is damaged.%n"
+          + " manifest is damaged. STATE is quiet, final, recent or partial: 'run' prefers the"
+          + " first two.%n"
     },
     footer = {"%nExamples:", "  regionfs generations /backup/run7"})
 final class GenerationsCommand implements Callable<Integer> {
@@ -50,8 +53,10 @@ final class GenerationsCommand implements Callable<Integer> {
       long bytes,
       List<String> growing,
       String manifest,
-      @Nullable String directory) {
-    static Row of(Manifest one) {
+      @Nullable String directory,
+      String state,
+      String reason) {
+    static Row of(Manifest one, Stability stability) {
       return new Row(
           one.generation(),
           one.header().time().truncatedTo(ChronoUnit.SECONDS).toString(),
@@ -59,7 +64,12 @@ final class GenerationsCommand implements Callable<Integer> {
           one.bytes(),
           one.growing(),
           one.key(),
-          one.directory().orElse(null));
+          one.directory().orElse(null),
+          stability.word(),
+          one.assessment()
+              .filter(then -> then.stability() == stability)
+              .map(Manifest.Assessment::reason)
+              .orElse(""));
     }
   }
 
@@ -67,8 +77,9 @@ final class GenerationsCommand implements Callable<Integer> {
   public Integer call() throws IOException {
     try (Target opened = Targets.open(target, buckets, Objects.requireNonNull(spec))) {
       Listing listing = new Listing(opened.toString(), new ArrayList<>(), new ArrayList<>());
+      History history = new History(opened);
       for (long number : Generation.numbers(opened)) {
-        Generation.read(opened, number).ifPresent(one -> add(one, listing));
+        Generation.read(opened, number).ifPresent(one -> add(one, history, listing));
       }
       json.print(listing, out -> print(listing, out));
       if (!listing.problems.isEmpty()) {
@@ -78,10 +89,10 @@ final class GenerationsCommand implements Callable<Integer> {
     return Main.DONE;
   }
 
-  private static void add(Generation generation, Listing listing) {
+  private static void add(Generation generation, History history, Listing listing) {
     generation
         .manifest()
-        .map(Row::of)
+        .map(one -> Row.of(one, history.stabilityOf(one)))
         .ifPresentOrElse(
             listing.generations::add, () -> listing.problems.add(generation.problem()));
   }
@@ -97,11 +108,17 @@ final class GenerationsCommand implements Callable<Integer> {
             Table.text("TIME"),
             Table.number("FILES"),
             Table.number("SIZE"),
-            Table.text("LOCATION"));
+            Table.text("LOCATION"),
+            Table.text("STATE"));
     for (Row row : listing.generations) {
       String location = Objects.requireNonNullElse(row.directory, row.manifest);
       table.row(
-          row.generation, row.time, Counts.format(row.files), Sizes.format(row.bytes), location);
+          row.generation,
+          row.time,
+          Counts.format(row.files),
+          Sizes.format(row.bytes),
+          location,
+          row.state);
     }
     table.lines(Screen.ofOutput()).forEach(out::println);
   }

@@ -137,6 +137,7 @@ public final class Main implements Runnable {
     if (arguments.length > 0 && !arguments[0].equals("run")) {
       LaunchMechanism.avoidHelper();
     }
+    HeapGrowth.limitInThisProcess();
     CommandLine program = commandLine(arguments);
     program.setErr(new EscapingWriter(program.getErr()));
     // Scripts that read a pipe get names as they are, as from ls(1).

@@ -141,7 +141,7 @@ public final class DirectoryTarget implements Target {
           unfinished,
           content.length,
           into -> into.put(bytes.limit(bytes.position() + into.remaining())));
-      syncDirectories();
+      flush();
       String from = NativeText.of(top.resolve(unfinished));
       FilesAt.rename(
           FilesAt.AT_FDCWD, from, FilesAt.AT_FDCWD, NativeText.of(top.resolve(key)), false);
@@ -157,7 +157,8 @@ public final class DirectoryTarget implements Target {
     }
   }
 
-  private synchronized void syncDirectories() throws IOException {
+  @Override
+  public synchronized void flush() throws IOException {
     for (Path directory : List.copyOf(unsynced)) {
       if (Files.isReadable(directory)) { // it may have been pruned
         DurableFiles.sync(directory);

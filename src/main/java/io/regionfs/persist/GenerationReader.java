@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -27,12 +28,18 @@ final class GenerationReader implements Members, Closeable {
   private static final int BUFFER_BYTES = 1 << 20;
   private static final int FILES_AHEAD = 32;
 
-  private final Target target;
+  private static final ThreadLocal<byte[]> BYTES =
+      ThreadLocal.withInitial(() -> new byte[BUFFER_BYTES]);
+  private static final ThreadLocal<ByteBuffer> BUFFER =
+      ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(BUFFER_BYTES));
+
+  private final StoredBytes stored;
+  private final Predicate<ArchivedFile> skipped;
   private final List<Manifest.Entry> entries;
   private final ExecutorService readers = DaemonThreads.pool(FILES_AHEAD, "regionfs-load");
   private final Map<Integer, Future<byte[]>> ahead = new HashMap<>();
-  private final byte[] bytes = new byte[BUFFER_BYTES];
-  private final ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
+  private final byte[] bytes = BYTES.get();
+  private final ByteBuffer buffer = BUFFER.get();
   private int index = -1;
 
   // Of the current file:
@@ -41,9 +48,25 @@ final class GenerationReader implements Members, Closeable {
   private long position;
   private int segment;
 
-  GenerationReader(Target target, Manifest manifest) {
-    this.target = target;
-    this.entries = inLoadOrder(manifest);
+  /**
+   * @param skipped the files that are not worth reading ahead
+   */
+  GenerationReader(StoredBytes stored, Manifest manifest, Predicate<ArchivedFile> skipped) {
+    this(stored, inLoadOrder(manifest), skipped);
+  }
+
+  private GenerationReader(
+      StoredBytes stored, List<Manifest.Entry> entries, Predicate<ArchivedFile> skipped) {
+    this.stored = stored;
+    this.entries = entries;
+    this.skipped = skipped;
+  }
+
+  /** A reader whose current member is this file. */
+  static GenerationReader at(StoredBytes stored, Manifest.Entry entry) {
+    GenerationReader reader = new GenerationReader(stored, List.of(entry), any -> true);
+    reader.index = 0;
+    return reader;
   }
 
   /** Directories, files as they were written, links: a load that ends early has no early marker. */
@@ -102,6 +125,7 @@ final class GenerationReader implements Members, Closeable {
   }
 
   private void read(int length) throws IOException {
+    stored.requireWanted();
     try {
       if (in == null) {
         in = open();
@@ -119,14 +143,17 @@ final class GenerationReader implements Members, Closeable {
   private InputStream open() throws IOException {
     for (int i = index; i < Math.min(entries.size(), index + FILES_AHEAD); i++) {
       Manifest.Entry entry = entries.get(i);
-      if (entry.file().size() > 0 && entry.file().size() <= BUFFER_BYTES && !ahead.containsKey(i)) {
+      if (entry.file().size() > 0
+          && entry.file().size() <= BUFFER_BYTES
+          && !ahead.containsKey(i)
+          && !skipped.test(entry.file())) {
         ahead.put(i, readers.submit(() -> readSmall(entry)));
       }
     }
     Future<byte[]> small = ahead.get(index);
     try {
       return small == null
-          ? target.open(entries.get(index).key())
+          ? stored.open(entries.get(index))
           : new ByteArrayInputStream(small.get());
     } catch (ExecutionException e) {
       throw e.getCause() instanceof IOException cause ? cause : new IOException(e);
@@ -137,13 +164,13 @@ final class GenerationReader implements Members, Closeable {
   }
 
   private byte[] readSmall(Manifest.Entry entry) throws IOException {
-    try (InputStream file = target.open(entry.key())) {
+    try (InputStream file = stored.open(entry)) {
       return file.readNBytes((int) entry.file().size());
     }
   }
 
   private DamagedException damaged(String how) {
-    return new DamagedException(target + "/" + entries.get(index).key() + " " + how);
+    return stored.damaged(entries.get(index), how);
   }
 
   private void closeFile() throws IOException {

@@ -3,6 +3,7 @@ package io.regionfs.persist;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.archive.Exclusions;
 import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -17,7 +18,8 @@ import java.util.Optional;
 /**
  * Extended attributes of a directory that say which generations it has written or loaded. Only such
  * a directory may continue a target. Each value begins with the directory's inode number, so that
- * it does not count on a copy.
+ * it does not count on a copy. Only its owner can mark a sticky directory, so other users mark a
+ * hidden subdirectory.
  */
 final class Lineage implements AutoCloseable {
   private static final String PREFIX = "user.regionfs-persist.";
@@ -26,6 +28,8 @@ final class Lineage implements AutoCloseable {
   private static final String ID = PREFIX + "id.";
 
   private static final String LOADED = PREFIX + "loaded";
+  private static final String VERSIONS = PREFIX + "versions";
+  private static final int STICKY = 01000;
   private static final String UNFINISHED = "unfinished";
   private static final int OWNER_WRITES = 0200;
 
@@ -47,9 +51,39 @@ final class Lineage implements AutoCloseable {
     return directory;
   }
 
+  /** The name of the directory that has the marks. */
+  private String marked() throws SystemCallException {
+    FileStat stat = FilesAt.stat(directory, "");
+    int user = LibC.INSTANCE.getuid();
+    if ((stat.mode() & STICKY) == 0 || user == 0 || user == stat.uid()) {
+      return ".";
+    }
+    String name = Exclusions.OWN_PREFIX + Integer.toUnsignedString(user);
+    try {
+      FilesAt.makeDirectory(directory, name, 0700);
+    } catch (SystemCallException e) {
+      if (e.errno() != FilesAt.EEXIST) {
+        throw e;
+      }
+    }
+    return FilesAt.stat(directory, name).uid() == user ? name : ".";
+  }
+
+  /** See {@link KnownVersions}. Empty if there is no such note. */
+  String versions() throws IOException {
+    byte[] value = FilesAt.xattr(directory, marked(), VERSIONS);
+    return value == null ? "" : new String(value, UTF_8).replaceFirst("^\\d+:", "");
+  }
+
+  void setVersions(String note) throws IOException {
+    if (!has(VERSIONS, note)) {
+      set(VERSIONS, note);
+    }
+  }
+
   /** The id for manifests. The first call chooses it. */
   String id() throws IOException {
-    for (String attribute : FilesAt.xattrNames(directory, ".")) {
+    for (String attribute : FilesAt.xattrNames(directory, marked())) {
       if (attribute.startsWith(ID) && has(attribute, "")) {
         return attribute.substring(ID.length());
       }
@@ -94,7 +128,7 @@ final class Lineage implements AutoCloseable {
   }
 
   private boolean has(String attribute, String text) throws IOException {
-    return Arrays.equals(FilesAt.xattr(directory, ".", attribute), value(text));
+    return Arrays.equals(FilesAt.xattr(directory, marked(), attribute), value(text));
   }
 
   private void set(String attribute, String text) throws IOException {
@@ -114,7 +148,7 @@ final class Lineage implements AutoCloseable {
       FilesAt.setMode(directory, ".", stat.mode() | OWNER_WRITES);
     }
     try {
-      FilesAt.setXattr(directory, ".", attribute, value(text));
+      FilesAt.setXattr(directory, marked(), attribute, value(text));
     } finally {
       if (isReadOnly) {
         FilesAt.setMode(directory, ".", stat.mode());
@@ -124,7 +158,7 @@ final class Lineage implements AutoCloseable {
 
   private IOException unmarked(SystemCallException cause) {
     return new IOException(
-        "cannot set an extended attribute on %s: %s: use a writable directory of your own in RegionFS"
+        "cannot set an extended attribute on %s: %s: use a writable directory in RegionFS"
             .formatted(path, cause.getMessage()),
         cause);
   }

@@ -1,10 +1,12 @@
 package io.regionfs.persist;
 
 import io.regionfs.archive.ArchivedFile;
+import io.regionfs.archive.Digest;
 import io.regionfs.posix.NativeText;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Describes a generation.
@@ -18,16 +20,70 @@ public record Manifest(Header header, List<Entry> entries) {
    * @param source the id of the directory, see {@link Lineage}
    * @param time at which the directory had this state
    * @param keep how many generations its writer keeps
+   * @param assessment null if 0.6.0 has written it
+   * @param hosts that could store files, in the order of {@link HostOrder}
    */
   public record Header(
-      long generation, String pass, String previous, String source, Instant time, int keep) {}
+      long generation,
+      String pass,
+      String previous,
+      String source,
+      Instant time,
+      int keep,
+      @Nullable Assessment assessment,
+      List<String> hosts) {}
+
+  /**
+   * @param stability when it was written; {@link History} knows if it has risen since
+   * @param reason why it is not quiet, for people
+   * @param since the time of the first generation after the last final or quiet state
+   * @param written the last change of a file that is no log
+   * @param inherited whether its large files were loaded from a generation that was not quiet
+   */
+  public record Assessment(
+      Stability stability, String reason, Instant since, Instant written, boolean inherited) {}
 
   /**
    * @param key where the bytes of a regular file are; empty for other entries
    * @param checksum of those bytes
    * @param growing whether a program was still appending to the file
+   * @param log whether the file was seen to be a log, see {@link Activity}
+   * @param version of the bytes in their mount; empty if they had none
+   * @param home the host that stored them; empty if that is not known
    */
-  public record Entry(ArchivedFile file, String key, long checksum, boolean growing) {}
+  public record Entry(
+      ArchivedFile file,
+      String key,
+      long checksum,
+      boolean growing,
+      boolean log,
+      String version,
+      String home) {
+    public Entry(ArchivedFile file, String key, long checksum, boolean growing) {
+      this(file, key, checksum, growing, false, "", "");
+    }
+
+    Entry withKey(String other) {
+      return new Entry(file, other, checksum, growing, log, version, home);
+    }
+
+    Digest digest() {
+      return new Digest(checksum, file.segments());
+    }
+
+    Contents contents() {
+      return new Contents(file.size(), file.modified(), checksum);
+    }
+  }
+
+  /**
+   * Files with the same contents share their bytes in the target. A rename changes none of this.
+   */
+  record Contents(long size, Instant modified, long checksum) {}
+
+  public Optional<Assessment> assessment() {
+    return Optional.ofNullable(header.assessment);
+  }
 
   public long generation() {
     return header.generation;
@@ -48,6 +104,21 @@ public record Manifest(Header header, List<Entry> entries) {
         .filter(Entry::growing)
         .map(e -> NativeText.shown(e.file.name()))
         .toList();
+  }
+
+  /** The same state as the next generation. */
+  Manifest repeatedBy(String pass, String source) {
+    return new Manifest(
+        new Header(
+            generation() + 1,
+            pass,
+            header.pass,
+            source,
+            header.time,
+            header.keep,
+            header.assessment,
+            header.hosts),
+        entries);
   }
 
   /** The key of the manifest itself. */

@@ -53,18 +53,27 @@ final class ManifestFormat {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     out.writeBytes(line(toJson(manifest.header())));
     for (Manifest.Entry entry : manifest.entries()) {
-      JsonObject json = toJson(entry.file());
-      if (entry.file().isFile()) {
-        json.addProperty("key", entry.key());
-        json.addProperty("checksum", HexFormat.of().toHexDigits(entry.checksum()));
-      }
-      if (entry.growing()) {
-        json.addProperty("growing", true);
-      }
-      out.writeBytes(line(json));
+      out.writeBytes(line(toJson(entry)));
     }
     out.writeBytes(lastLine(ByteBuffer.wrap(out.toByteArray())));
     return out.toByteArray();
+  }
+
+  static JsonObject toJson(Manifest.Entry entry) {
+    JsonObject json = toJson(entry.file());
+    if (entry.file().isFile()) {
+      json.addProperty("key", entry.key());
+      json.addProperty("checksum", HexFormat.of().toHexDigits(entry.checksum()));
+    }
+    if (entry.growing()) {
+      json.addProperty("growing", true);
+    }
+    if (entry.log()) {
+      json.addProperty("log", true);
+    }
+    putBytes(json, "dataVersion", entry.version().isEmpty() ? null : entry.version());
+    putBytes(json, "home", entry.home().isEmpty() ? null : entry.home());
+    return json;
   }
 
   private static byte[] line(JsonObject json) {
@@ -97,6 +106,15 @@ final class ManifestFormat {
     json.addProperty("source", header.source());
     json.addProperty("time", header.time().toString());
     json.addProperty("keep", header.keep());
+    Manifest.Assessment assessment = header.assessment();
+    if (assessment != null) {
+      json.addProperty("state", assessment.stability().word());
+      json.addProperty("reason", assessment.reason());
+      json.addProperty("since", assessment.since().toString());
+      json.addProperty("written", assessment.written().toString());
+      json.addProperty("inherited", assessment.inherited());
+    }
+    putBytes(json, "hosts", header.hosts().isEmpty() ? null : String.join("\n", header.hosts()));
     return json;
   }
 
@@ -207,10 +225,21 @@ final class ManifestFormat {
         field(json, "previous").getAsString(),
         field(json, "source").getAsString(),
         Instant.parse(field(json, "time").getAsString()),
-        Math.max(1, field(json, "keep").getAsInt()));
+        Math.max(1, field(json, "keep").getAsInt()),
+        json.has("state") ? assessment(json) : null,
+        bytes(json, "hosts").orElse("").lines().toList());
   }
 
-  private static Manifest.Entry entry(JsonObject json) {
+  private static Manifest.Assessment assessment(JsonObject json) {
+    return new Manifest.Assessment(
+        Stability.of(field(json, "state").getAsString()).orElse(Stability.RECENT),
+        field(json, "reason").getAsString(),
+        Instant.parse(field(json, "since").getAsString()),
+        Instant.parse(field(json, "written").getAsString()),
+        field(json, "inherited").getAsBoolean());
+  }
+
+  static Manifest.Entry entry(JsonObject json) {
     String type = field(json, "type").getAsString();
     ArchivedFile file =
         new ArchivedFile(
@@ -237,7 +266,14 @@ final class ManifestFormat {
       throw new JsonParseException("wrong key or size");
     }
     long checksum = Long.parseUnsignedLong(field(json, "checksum").getAsString(), 16);
-    return new Manifest.Entry(file, key, checksum, json.has("growing"));
+    return new Manifest.Entry(
+        file,
+        key,
+        checksum,
+        json.has("growing"),
+        json.has("log"),
+        bytes(json, "dataVersion").orElse(""),
+        bytes(json, "home").orElse(""));
   }
 
   private static List<Segment> segments(JsonObject json) {

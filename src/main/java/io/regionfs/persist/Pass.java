@@ -2,19 +2,24 @@ package io.regionfs.persist;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.regionfs.archive.ArchivedFile;
+import io.regionfs.archive.Digest;
+import io.regionfs.archive.FileStatus;
 import io.regionfs.archive.HeldFile;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.TreeSnapshot;
+import io.regionfs.archive.VersionedFile;
 import io.regionfs.archive.Workers;
 import java.io.IOException;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
@@ -25,20 +30,17 @@ final class Pass {
   private final Workers workers;
   private final List<Item> items = new ArrayList<>();
 
-  /**
-   * Files with the same contents share their bytes in the target. A rename changes none of this.
-   */
-  private record Contents(long size, Instant modified, long checksum) {}
-
   /** A member of the snapshot. One worker at a time changes it. */
   private static final class Item {
     final TreeSnapshot.Member member;
     final String ownKey;
+    final boolean isLog;
 
     /** Where the target has the bytes; empty if it has none. */
     String key = "";
 
-    Item(TreeSnapshot.Member member, String ownKey) {
+    Item(TreeSnapshot.Member member, String ownKey, boolean isLog) {
+      this.isLog = isLog;
       this.member = member;
       this.ownKey = ownKey;
     }
@@ -48,18 +50,31 @@ final class Pass {
     }
 
     Manifest.Entry entry() {
-      return member.contents() == null
-          ? new Manifest.Entry(member.file(), "", 0, false)
-          : new Manifest.Entry(member.file(), key, file().checksum(), file().isGrowing());
+      if (member.contents() == null) {
+        return new Manifest.Entry(member.file(), "", 0, false);
+      }
+      Digest digest = file().digest().orElse(new Digest(0, List.of()));
+      return new Manifest.Entry(
+          member.file().withSegments(digest.segments()),
+          key,
+          digest.checksum(),
+          file().isGrowing(),
+          isLog,
+          file().status().version(),
+          file().home());
     }
   }
 
-  Pass(long generation, TreeSnapshot snapshot, Target target, Workers workers) {
+  Pass(long generation, TreeSnapshot snapshot, Set<String> logs, Target target, Workers workers) {
     this.name = Keys.newPass(generation);
     this.target = target;
     this.workers = workers;
     for (TreeSnapshot.Member member : snapshot.members()) {
-      items.add(new Item(member, Keys.file(name, member.file().name(), items.size())));
+      items.add(
+          new Item(
+              member,
+              Keys.file(name, member.file().name(), items.size()),
+              logs.contains(member.file().name())));
     }
   }
 
@@ -68,22 +83,44 @@ final class Pass {
   }
 
   /** Chooses the files that need not be sent, because these entries have their bytes. */
-  void reuse(List<Manifest.Entry> stored) {
-    Map<Contents, Map<String, String>> keys = new HashMap<>();
+  void reuse(List<Manifest.Entry> stored) throws IOException {
+    readLookalikes(stored);
+    Map<Manifest.Contents, Map<String, String>> keys = new HashMap<>();
     for (Manifest.Entry entry : stored) {
-      keys.computeIfAbsent(contents(entry), any -> new HashMap<>(2))
+      keys.computeIfAbsent(entry.contents(), any -> new HashMap<>(2))
           .putIfAbsent(entry.file().name(), entry.key());
     }
-    for (Item item : files(any -> true)) {
-      Map<String, String> byName = keys.get(contents(item.entry()));
+    for (Item item : files(one -> one.file().digest().isPresent())) {
+      Map<String, String> byName = keys.get(item.entry().contents());
       if (byName != null) {
         item.key = byName.getOrDefault(item.file().name(), byName.values().iterator().next());
       }
     }
   }
 
-  private static Contents contents(Manifest.Entry entry) {
-    return new Contents(entry.file().size(), entry.file().modified(), entry.checksum());
+  /** A file may have a new version and its old bytes. Reading it costs less than sending it. */
+  private void readLookalikes(List<Manifest.Entry> stored) throws IOException {
+    Set<String> present = Set.copyOf(versions().values());
+    Set<Manifest.Contents> looks =
+        stored.stream()
+            .filter(entry -> !present.contains(entry.version()))
+            .map(entry -> lookOf(entry.file()))
+            .collect(Collectors.toSet());
+    workers.forEach(
+        files(item -> item.file().digest().isEmpty() && looks.contains(lookOf(item.member.file()))),
+        item -> item.file().reader().finish());
+  }
+
+  private static Manifest.Contents lookOf(ArchivedFile file) {
+    return new Manifest.Contents(file.size(), file.modified(), 0);
+  }
+
+  /** By name, of the files that have one. */
+  Map<String, String> versions() {
+    return files(any -> true).stream()
+        .map(item -> item.file().status())
+        .filter(file -> !file.version().isEmpty())
+        .collect(Collectors.toMap(FileStatus::name, FileStatus::version));
   }
 
   /** Whether a generation has this state already, with all its files. */
@@ -100,17 +137,69 @@ final class Pass {
     return !others.hasNext();
   }
 
-  /** Stores all files, and closes each as soon as it can. */
-  void store(Progress sent) throws IOException {
+  /**
+   * Stores all files, and closes each as soon as it can. Those that programs may still change come
+   * first.
+   *
+   * @return false if a copier has not sent its files. It may still write their keys, so they need
+   *     another pass
+   */
+  boolean store(Copiers copiers, Progress sent) throws IOException {
     List<Item> reused = files(item -> !item.key.isEmpty());
-    List<Item> missing = files(item -> item.key.isEmpty());
-    workers.forEach(reused, item -> finish(item, item.file().reader()));
+    reused.stream().map(Item::file).filter(HeldFile::isVerified).forEach(HeldFile::close);
     writePlan();
-    workers.forEach(missing, item -> send(item, sent));
+    workers.forEach(
+        files(item -> !(item.file() instanceof VersionedFile)),
+        item -> {
+          if (item.key.isEmpty()) {
+            send(item, sent);
+          } else if (!item.file().isVerified()) {
+            finish(item, item.file().reader());
+          }
+        });
+    sendVersioned(copiers, sent);
+    if (!files(item -> item.key.isEmpty()).isEmpty()) {
+      return false;
+    }
     if (target.hasLinks()) {
       workers.forEach(
           reused, item -> item.key = target.link(item.key, item.ownKey) ? item.ownKey : item.key);
     }
+    return true;
+  }
+
+  private void sendVersioned(Copiers copiers, Progress sent) throws IOException {
+    List<Item> missing = files(item -> item.key.isEmpty());
+    Set<String> assisting = new HashSet<>();
+    missing.stream()
+        .collect(Collectors.groupingBy(item -> item.file().home()))
+        .forEach(
+            (host, share) -> {
+              if (copiers.order(host, () -> orderOf(share))) {
+                assisting.add(host);
+              }
+            });
+    workers.forEach(
+        missing.stream().filter(item -> !assisting.contains(item.file().home())).toList(),
+        item -> send(item, sent));
+    Map<String, Digest> done = copiers.await();
+    for (Item item : missing) {
+      Digest digest = done.get(item.file().name());
+      if (digest != null && item.file() instanceof VersionedFile file) {
+        file.onReadElsewhere(digest);
+        file.close();
+        item.key = item.ownKey;
+        sent.bytes(file.size());
+        sent.file(true);
+      }
+    }
+  }
+
+  private Mailbox.Order orderOf(List<Item> share) {
+    return Mailbox.Order.of(
+        Keys.PLANS + name,
+        share.stream().map(item -> item.entry().withKey(item.ownKey)).toList(),
+        Map.of());
   }
 
   /** Lets a {@link Pruner} delete the files of this pass. Does nothing if the plan is there. */

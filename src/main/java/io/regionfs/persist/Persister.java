@@ -1,9 +1,15 @@
 package io.regionfs.persist;
 
 import com.google.errorprone.annotations.FormatMethod;
+import io.regionfs.archive.Digest;
 import io.regionfs.archive.EvictionAttributes;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
+import io.regionfs.archive.FileStatus;
+import io.regionfs.archive.HeldFile;
+import io.regionfs.archive.HoldPolicy;
+import io.regionfs.archive.MemoryGuard;
+import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.TreeSnapshot;
 import io.regionfs.archive.Workers;
@@ -11,15 +17,17 @@ import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -34,13 +42,20 @@ public final class Persister implements AutoCloseable {
   private final Path directory;
   private final Target target;
   private final Options options;
+  private final InstantSource clock;
   private final Workers workers = new Workers();
   private final Pruner pruner;
 
-  /** Our passes that have failed before their manifest, and the files that they have stored. */
-  private final Set<String> failedPasses = new HashSet<>();
+  private final GenerationWriter writer;
+  private final Assessor assessor;
 
-  private List<Manifest.Entry> leftovers = List.of();
+  /** What the last pass has seen. */
+  private Activity.@Nullable Look lastLook;
+
+  /** Of the latest attempt of this call. */
+  private volatile @Nullable HoldPolicy running;
+
+  private volatile JobState job = JobState.RUNNING;
   private boolean force;
 
   /** The newest generation that is known to be of this directory, and where that was then. */
@@ -55,7 +70,15 @@ public final class Persister implements AutoCloseable {
    *     directory by a new one
    */
   public record Options(
-      @Nullable Integer keep, Exclusions excluded, boolean force, boolean ownsMount) {
+      @Nullable Integer keep,
+      Exclusions excluded,
+      boolean force,
+      boolean ownsMount,
+      QuietRule quiet) {
+    public Options(@Nullable Integer keep, Exclusions excluded, boolean force, boolean ownsMount) {
+      this(keep, excluded, force, ownsMount, QuietRule.DEFAULT);
+    }
+
     public Options {
       if (keep != null && keep < 1) {
         throw new IllegalArgumentException("at least 1 generation must be kept");
@@ -71,16 +94,33 @@ public final class Persister implements AutoCloseable {
   public record Outcome(
       Manifest manifest,
       boolean isNew,
+      Stability stability,
       List<Progress.Warning> warnings,
       Optional<IOException> pruningFailure) {}
 
+  /** What a look between passes suggests. */
+  public enum Advice {
+    /** The directory has become quiet since the last pass. */
+    PASS,
+    /** A pass would copy a large file that is not finished. */
+    WAIT,
+    NONE
+  }
+
   /** The caller closes the target. */
   public Persister(Path directory, Target target, Options options) {
+    this(directory, target, options, InstantSource.system());
+  }
+
+  Persister(Path directory, Target target, Options options, InstantSource clock) {
+    this.clock = clock;
     this.directory = directory;
     this.target = target;
     this.options = options;
     this.force = options.force;
     this.pruner = new Pruner(target, workers);
+    this.writer = new GenerationWriter(target, pruner);
+    this.assessor = new Assessor(options.quiet);
   }
 
   /** The directory's newest generation, as far as this object knows. For any thread. */
@@ -92,6 +132,31 @@ public final class Persister implements AutoCloseable {
   public void onLoaded(Restore restore) throws IOException {
     filesystem = FilesAt.stat(NativeText.of(directory.toRealPath())).filesystem();
     own = restore.newest();
+    assessor.onLoaded(restore.manifest(), restore.stability());
+  }
+
+  /** Counts for the passes that begin later. For any thread. */
+  public void onJobEnded(JobState state) {
+    job = state;
+    Optional.ofNullable(running).ifPresent(HoldPolicy::onWritersEnded);
+  }
+
+  /** Looks at the directory without opening its files, and without the target. */
+  public Advice look() throws IOException {
+    Activity.Look look = lookNow();
+    Activity.Look last = lastLook;
+    if (look.isQuiet()
+        && (last == null || !last.isQuiet() || look.written().isAfter(last.written()))) {
+      return Advice.PASS;
+    }
+    return look.writesLargeFile() ? Advice.WAIT : Advice.NONE;
+  }
+
+  private Activity.Look lookNow() throws IOException {
+    try (Lineage lineage = new Lineage(directory)) {
+      Instant now = clock.instant();
+      return assessor.look(FileStatus.below(lineage.directory(), options.excluded, workers), now);
+    }
   }
 
   /**
@@ -100,17 +165,66 @@ public final class Persister implements AutoCloseable {
    * @param sent counts what is written to the target
    */
   public Outcome persist(Progress sent) throws IOException {
+    running = null;
     for (int passes = 1; ; passes++) {
       Optional<Generation> base = Generation.newest(target);
       try (Lineage lineage = new Lineage(directory)) {
         requireMayContinue(base, lineage);
         return pass(base, lineage, sent);
-      } catch (FileChangedException | OvertakenException e) {
-        if (passes == MOST_PASSES) {
+      } catch (FileChangedException | GenerationWriter.OvertakenException e) {
+        if (passes >= MOST_PASSES) {
+          throw e;
+        }
+      } catch (IOException e) {
+        if (!GenerationWriter.isFull(e) || !makeRoom(base) || passes >= MOST_PASSES) {
           throw e;
         }
       }
     }
+  }
+
+  /**
+   * For a pass that no other follows. If a job would fall back from its generation only because
+   * that was recent, this waits a few seconds to see whether the directory stays as it was.
+   */
+  public Outcome confirm(Outcome outcome) throws IOException, InterruptedException {
+    Activity.Look then = Objects.requireNonNull(lastLook);
+    Duration left = Duration.between(clock.instant(), then.written().plus(options.quiet.time()));
+    Manifest manifest = outcome.manifest;
+    if (outcome.stability != Stability.RECENT
+        || manifest.files().isEmpty()
+        || job != JobState.RUNNING
+        || left.compareTo(QuietRule.DEFAULT.time()) > 0) {
+      return outcome;
+    }
+    History history = new History(target);
+    if (history.newest(manifest, Stability.FINAL).isEmpty()) {
+      return outcome;
+    }
+    TimeUnit.MILLISECONDS.sleep(left.toMillis() + 1);
+    Activity.Look now = lookNow();
+    if (!now.isQuiet() || now.written().isAfter(then.written())) {
+      return outcome;
+    }
+    boolean inherited = manifest.assessment().filter(Manifest.Assessment::inherited).isPresent();
+    return prune(
+        manifest,
+        outcome.isNew,
+        history.raise(manifest, inherited ? Stability.FINAL : Stability.QUIET),
+        outcome.warnings);
+  }
+
+  private boolean makeRoom(Optional<Generation> base) throws IOException {
+    try (Lineage lineage = new Lineage(directory)) {
+      Optional<Manifest> manifest = base.flatMap(Generation::manifest);
+      return manifest.isPresent() == base.isPresent()
+          && writer.makeRoom(manifest, lineage.id(), keep(manifest));
+    }
+  }
+
+  private int keep(Optional<Manifest> base) {
+    return Objects.requireNonNullElse(
+        options.keep, base.map(one -> one.header().keep()).orElse(DEFAULT_KEEP));
   }
 
   private static long numberOf(Optional<Generation> generation) {
@@ -186,127 +300,128 @@ public final class Persister implements AutoCloseable {
     return new RefusedException(String.format(format, arguments), false);
   }
 
+  @SuppressWarnings("try") // the guard works by itself
   private Outcome pass(Optional<Generation> base, Lineage lineage, Progress sent)
       throws IOException {
-    Optional<Manifest.Header> previous = base.flatMap(Generation::manifest).map(Manifest::header);
+    JobState state = job;
     Optional<Manifest> trusted = base.flatMap(Generation::manifest).filter(any -> !force);
-    int keep =
-        Objects.requireNonNullElse(
-            options.keep, previous.map(Manifest.Header::keep).orElse(DEFAULT_KEEP));
-    long number = numberOf(base) + 1;
-    List<Manifest.Entry> reusable = reusable(trusted, number);
+    List<Manifest.Entry> reusable = writer.reusable(trusted, numberOf(base) + 1);
     String source = lineage.id();
+    Set<String> changing = Optional.ofNullable(running).map(HoldPolicy::changing).orElse(Set.of());
+    HoldPolicy policy =
+        new HoldPolicy(digests(base, reusable, lineage), assessor.logsAfter(trusted), changing);
+    running = policy;
     try (TreeSnapshot snapshot =
-        TreeSnapshot.take(lineage.directory(), options.excluded, workers)) {
-      Instant time = Instant.now().truncatedTo(ChronoUnit.MILLIS);
+            TreeSnapshot.take(lineage.directory(), options.excluded, policy, workers);
+        MemoryGuard guard = new MemoryGuard(lineage.directory(), snapshot.files())) {
+      Instant time = clock.instant().minus(snapshot.age());
       requireLoaded(lineage);
       requireWhole(snapshot, trusted);
-      Pass pass = new Pass(number, snapshot, target, workers);
-      pass.reuse(reusable);
-      if (trusted.isPresent() && pass.repeats(trusted.get())) {
-        return prune(trusted.get(), false, snapshot, keep);
-      }
-      String before = previous.map(Manifest.Header::pass).orElse("");
-      var header = new Manifest.Header(number, pass.name(), before, source, time, keep);
-      return prune(write(pass, header, sent), true, snapshot, keep);
-    }
-  }
-
-  /** The files that the target has, and that nobody prunes until this generation exists. */
-  private List<Manifest.Entry> reusable(Optional<Manifest> base, long number) throws IOException {
-    Map<String, Long> sizes = target.list(Keys.FILES);
-    return Stream.concat(
-            base.stream().flatMap(manifest -> manifest.files().stream()),
-            leftovers.stream().filter(entry -> Keys.generationOf(entry.key()).orElse(0) == number))
-        .filter(entry -> sizes.getOrDefault(entry.key(), -1L) == entry.file().size())
-        .toList();
-  }
-
-  private Manifest write(Pass pass, Manifest.Header header, Progress sent) throws IOException {
-    try {
-      store(pass, sent);
-      Manifest manifest = new Manifest(header, pass.entries());
-      if (commit(manifest)) {
-        return manifest;
-      }
-    } catch (IOException e) {
-      // The winner of a race prunes our directories and uploads, and the files that we link.
-      if (BucketTarget.isOutage(e)
-          || Generation.numbers(target).ceiling(header.generation()) == null) {
+      Activity.Look look =
+          assessor.look(snapshot.files().stream().map(HeldFile::status).toList(), time);
+      lastLook = look;
+      var found =
+          new Assessor.State(
+              snapshot.members().stream().map(TreeSnapshot.Member::file).toList(),
+              look,
+              time.truncatedTo(ChronoUnit.MILLIS),
+              source);
+      History history = new History(target);
+      Draft draft =
+          new Draft(
+              base,
+              snapshot,
+              found,
+              assessor.assess(found, state, trusted, history),
+              MountAttributes.hosts(lineage.directory()));
+      try {
+        Pass pass = newPass(draft, reusable);
+        if (trusted.isPresent() && pass.repeats(trusted.get())) {
+          new KnownVersions(lineage, workers)
+              .note(base.orElseThrow(), trusted.get(), pass.versions());
+          snapshot.close();
+          return prune(
+              trusted.get(),
+              false,
+              history.raise(trusted.get(), draft.assessment.stability()),
+              snapshot.warnings());
+        }
+        return prune(
+            write(pass, draft, sent), true, draft.assessment.stability(), snapshot.warnings());
+      } catch (FileChangedException e) {
+        snapshot.onFailure(e);
         throw e;
       }
     }
-    pass.writePlan(); // the winner may have pruned it before our last files arrived
-    throw new OvertakenException();
   }
 
-  /** Passes that keep failing neither send a file twice nor fill the target. */
-  private void store(Pass pass, Progress sent) throws IOException {
-    if (!failedPasses.isEmpty()) {
-      pruner.deleteExcept(
-          pass.stored().stream().map(Manifest.Entry::key).collect(Collectors.toSet()),
-          key -> Keys.passOf(key).filter(failedPasses::contains).isPresent());
+  /** A generation before it is written. */
+  private record Draft(
+      Optional<Generation> base,
+      TreeSnapshot snapshot,
+      Assessor.State state,
+      Manifest.Assessment assessment,
+      List<MountAttributes.Host> hosts) {}
+
+  /** By version, of the files that need not be read. */
+  private Map<String, Digest> digests(
+      Optional<Generation> base, List<Manifest.Entry> reusable, Lineage lineage)
+      throws IOException {
+    Map<String, Digest> digests = new HashMap<>();
+    if (base.isPresent() && !force) {
+      digests.putAll(new KnownVersions(lineage, workers).read(base.get(), target));
     }
+    reusable.forEach(entry -> digests.put(entry.version(), entry.digest()));
+    return digests;
+  }
+
+  private Pass newPass(Draft draft, List<Manifest.Entry> reusable) throws IOException {
+    Pass pass =
+        new Pass(
+            numberOf(draft.base) + 1, draft.snapshot, draft.state.look().logs(), target, workers);
+    pass.reuse(reusable);
+    return pass;
+  }
+
+  private Manifest write(Pass pass, Draft draft, Progress sent) throws IOException {
+    Optional<Generation> written;
+    try (Copiers copiers = Copiers.of(directory, target, sent)) {
+      written = writer.write(pass, header(pass, draft), copiers, sent);
+    }
+    if (written.isEmpty()) {
+      Pass alone = newPass(draft, writer.leftovers());
+      written = writer.write(alone, header(alone, draft), Copiers.none(), sent);
+    }
+    own = written.orElseThrow();
+    force = false;
+    assessor.onWritten();
+    return written.flatMap(Generation::manifest).orElseThrow();
+  }
+
+  private Manifest.Header header(Pass pass, Draft draft) {
+    Optional<Manifest> previous = draft.base.flatMap(Generation::manifest);
+    Stream<String> hosts =
+        Stream.concat(
+            draft.hosts.stream().map(MountAttributes.Host::name),
+            draft.snapshot.files().stream().map(HeldFile::home));
+    return new Manifest.Header(
+        numberOf(draft.base) + 1,
+        pass.name(),
+        previous.map(one -> one.header().pass()).orElse(""),
+        draft.state.source(),
+        draft.state.time(),
+        keep(previous),
+        draft.assessment,
+        HostOrder.of(hosts));
+  }
+
+  private Outcome prune(
+      Manifest newest, boolean isNew, Stability stability, List<Progress.Warning> warnings) {
     try {
-      pass.store(sent);
-      failedPasses.clear(); // even a commit that fails may take effect, and then needs their files
+      pruner.prune(newest, keep(Optional.of(newest)));
+      return new Outcome(newest, isNew, stability, warnings, Optional.empty());
     } catch (IOException e) {
-      failedPasses.add(pass.name());
-      throw e;
-    } finally {
-      leftovers = pass.stored();
-    }
-  }
-
-  /** Returns false if another pass has written this generation. */
-  private boolean commit(Manifest manifest) throws IOException {
-    long number = manifest.generation();
-    byte[] bytes = ManifestFormat.write(manifest);
-    Generation written = new Generation(number, bytes);
-    if (Generation.numbers(target).ceiling(number) == null) {
-      target.create(manifest.key(), bytes); // a repeated request finds the key taken by the first
-    }
-    boolean isStored =
-        Generation.read(target, number)
-            .filter(stored -> stored.fingerprint().equals(written.fingerprint()))
-            .isPresent();
-    if (isStored && isNewestOrContinued(manifest)) {
-      own = written;
-      force = false;
-      leftovers = List.of();
-      return true;
-    }
-    if (isStored) {
-      target.delete(manifest.key());
-    }
-    return false;
-  }
-
-  /** False if the number was free only because another writer had pruned its generation. */
-  private boolean isNewestOrContinued(Manifest manifest) throws IOException {
-    Long next = Generation.numbers(target).higher(manifest.generation());
-    return next == null
-        || Generation.read(target, next)
-            .flatMap(Generation::manifest)
-            .filter(later -> later.header().previous().equals(manifest.header().pass()))
-            .isPresent();
-  }
-
-  private Outcome prune(Manifest newest, boolean isNew, TreeSnapshot snapshot, int keep) {
-    snapshot.close();
-    try {
-      pruner.prune(newest, keep);
-      return new Outcome(newest, isNew, snapshot.warnings(), Optional.empty());
-    } catch (IOException e) {
-      return new Outcome(newest, isNew, snapshot.warnings(), Optional.of(e));
-    }
-  }
-
-  private static final class OvertakenException extends IOException {
-    private static final long serialVersionUID = 1;
-
-    OvertakenException() {
-      super("another 'persist' keeps writing generations to the target first: end one of the two");
+      return new Outcome(newest, isNew, stability, warnings, Optional.of(e));
     }
   }
 

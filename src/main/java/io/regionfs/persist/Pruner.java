@@ -21,18 +21,26 @@ import java.util.stream.Collectors;
 record Pruner(Target target, Workers workers) {
   private static final Pattern PLANNED = Pattern.compile("(?m)^(\\d{1,18}) (.+)$");
 
-  /** Keeps this generation, all later ones, and {@code keep - 1} earlier ones. */
+  /**
+   * Keeps this generation, all later ones, {@code keep - 1} earlier ones, and each that is more
+   * stable than all after it.
+   */
   void prune(Manifest newest, int keep) throws IOException {
     Set<String> needed = new HashSet<>();
     newest.files().forEach(entry -> needed.add(entry.key()));
     int kept = 1;
+    History history = new History(target);
+    Stability best = history.stabilityOf(newest);
     for (long number :
         Generation.numbers(target).headSet(newest.generation(), false).descendingSet()) {
       Generation older = Generation.read(target, number).orElse(null);
       if (older == null) {
         continue;
       }
-      if (kept < keep) {
+      Stability stability = older.manifest().map(history::stabilityOf).orElse(best);
+      boolean isBest = !best.isAtLeast(stability);
+      best = isBest ? stability : best;
+      if (kept < keep || isBest) {
         Manifest manifest =
             older
                 .manifest()
@@ -49,6 +57,7 @@ record Pruner(Target target, Workers workers) {
     }
     deleteExcept(
         needed, key -> Keys.generationOf(key).orElse(Long.MAX_VALUE) <= newest.generation());
+    workers.forEach(history.staleMarks(), target::delete);
   }
 
   /**

@@ -2,10 +2,12 @@ package io.regionfs.persist;
 
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.TreeLoader;
+import io.regionfs.archive.Workers;
 import io.regionfs.posix.NativeText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -38,9 +40,36 @@ public final class Restore {
     if (manifest.isEmpty()) {
       throw new IOException(
           chosen.map(Generation::problem).orElse("there is no generation " + number.orElse(0))
-              + ": 'regionfs generations' lists the others");
+              + wayOn(target, number.isEmpty() ? newest : Optional.empty()));
     }
     return Optional.of(new Restore(target, newest.get(), manifest.get()));
+  }
+
+  private static String wayOn(Target target, Optional<Generation> unusable) throws IOException {
+    Long before =
+        unusable.isEmpty() ? null : Generation.numbers(target).lower(unusable.get().number());
+    if (unusable.isEmpty()) {
+      return ": 'regionfs generations' lists the others";
+    }
+    String manifest = target + "/" + Keys.manifest(unusable.get().number());
+    return before == null
+        ? ": there is no other generation, so copy what you need from %s/%s, and go on with a new target"
+            .formatted(target, Keys.FILES)
+        : ": 'regionfs load --generation %d' loads the one before; for 'run' to go on from it, move %s out of the target"
+            .formatted(before, manifest);
+  }
+
+  /**
+   * The generation from which a job resumes: this one, or an older one that is more stable.
+   *
+   * @param mostLost for how long the job may have gone on writing after the older one
+   */
+  public Restore resumable(Duration mostLost) throws IOException {
+    return new Restore(target, newest, new History(target).resumable(manifest, mostLost));
+  }
+
+  public Stability stability() throws IOException {
+    return new History(target).stabilityOf(manifest);
   }
 
   Generation newest() {
@@ -57,7 +86,7 @@ public final class Restore {
       return List.of();
     }
     try (TreeLoader loader = new TreeLoader(NativeText.of(directory), false, new Progress());
-        GenerationReader reader = new GenerationReader(target, manifest)) {
+        GenerationReader reader = new GenerationReader(storedBytes(), manifest, any -> true)) {
       return loader.present(reader);
     }
   }
@@ -70,14 +99,32 @@ public final class Restore {
     if (!Files.isDirectory(directory)) {
       Files.createDirectories(directory);
     }
+    StoredBytes stored = storedBytes();
     try (Lineage lineage = new Lineage(directory);
         TreeLoader loader = new TreeLoader(NativeText.of(directory), overwrite, progress);
-        GenerationReader reader = new GenerationReader(target, manifest)) {
+        GenerationReader reader = new GenerationReader(stored, manifest, loader::isReserved);
+        Workers workers = new Workers();
+        Copiers copiers = Copiers.of(directory, target, progress)) {
       boolean isMarked = lineage.beginLoad();
-      loader.load(reader);
+      SpreadLoad spread = new SpreadLoad(lineage.directory(), manifest, stored, progress);
+      loader.load(reader, spread.homes(), () -> spread.run(loader, copiers, workers));
       if (isMarked && progress.problems().isEmpty()) {
         lineage.finishLoad(newest);
+        noteVersions(new KnownVersions(lineage, workers), progress);
       }
     }
+  }
+
+  private void noteVersions(KnownVersions versions, Progress progress) {
+    try {
+      versions.onLoaded(newest, manifest);
+    } catch (IOException e) {
+      progress.warning("", "the next 'persist' will read all files: " + e.getMessage());
+    }
+  }
+
+  /** An interrupt of this thread ends the reads of all. */
+  private StoredBytes storedBytes() {
+    return new StoredBytes(target, Thread.currentThread()::isInterrupted);
   }
 }

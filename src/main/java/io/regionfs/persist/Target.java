@@ -39,6 +39,9 @@ public interface Target extends Closeable {
   /** Writes a key that was never used. A failure may leave a part of the file. */
   void write(String key, long size, Source source) throws IOException;
 
+  /** Makes all earlier writes durable, where {@link #write} does not. */
+  default void flush() throws IOException {}
+
   /** Whether {@link #link} can succeed. */
   boolean hasLinks();
 

@@ -83,6 +83,8 @@ public final class FilesAt {
 
     long lgetxattr(@In byte[] path, @In byte[] name, @Out byte[] value, long bytes);
 
+    long fgetxattr(int descriptor, @In byte[] name, @Out byte[] value, long bytes);
+
     int lsetxattr(@In byte[] path, @In byte[] name, @In byte[] value, long bytes, int flags);
 
     int lremovexattr(@In byte[] path, @In byte[] name);
@@ -320,6 +322,12 @@ public final class FilesAt {
     byte[] file = whole(directory, path);
     byte[] attribute = bytes(name);
     return answer((buffer, bytes) -> CALLS.lgetxattr(file, attribute, buffer, bytes));
+  }
+
+  /** An attribute of an open file, which may have no name any more. Null if there is none. */
+  public static byte @Nullable [] xattr(int descriptor, String name) throws SystemCallException {
+    byte[] attribute = bytes(name);
+    return answer((buffer, bytes) -> CALLS.fgetxattr(descriptor, attribute, buffer, bytes));
   }
 
   /** Whether the directory's filesystem says that it does not support such an attribute. */

@@ -101,7 +101,11 @@ class TreeSnapshotTest {
   private static Optional<Map<String, String>> snapshot(int root, Workers workers)
       throws IOException {
     Map<String, String> found = new TreeMap<>();
-    try (TreeSnapshot snapshot = TreeSnapshot.take(root, Exclusions.NONE, workers)) {
+    try (TreeSnapshot snapshot =
+        TreeSnapshot.take(root, Exclusions.NONE, new HoldPolicy(), workers)) {
+      if (!snapshot.isExact()) {
+        return Optional.empty();
+      }
       for (TreeSnapshot.Member member : snapshot.members()) {
         HeldFile file = member.contents();
         assertThat(member.file().sameAs()).as("a file under its old and new name").isNull();

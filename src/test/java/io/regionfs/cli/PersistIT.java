@@ -4,6 +4,7 @@ import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.bucket.S3Server;
+import io.regionfs.posix.DurableFiles;
 import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -75,11 +77,14 @@ class PersistIT {
 
   private void killAHost(List<Path> views, ClusterFixture cluster) throws Exception {
     int last = CheckpointJob.verify(views.get(0));
+    Files.write(views.get(2).resolve("unsaved"), new byte[100_000]);
+    DurableFiles.sync(views.get(2));
     cluster.cluster("power-off", 3).succeeded();
     cluster.cluster("start", 3).succeeded();
     Shell.Result lost = shell.regionfs("persist", views.get(0), disk);
     assertThat(lost.exit()).isOne();
-    assertThat(lost.err()).contains("shard-2 cannot be read", "the last generation");
+    assertThat(lost.err()).contains("cannot be read", "load --overwrite", "the last generation");
+    Files.delete(views.get(0).resolve("unsaved"));
     assertThat(shell.regionfs("load", disk, views.get(0)).err()).contains("--overwrite replaces");
     shell.regionfs("load", "--overwrite", BUCKET, views.get(0)).succeeded();
     assertThat(CheckpointJob.verify(views.get(2))).as("saved at SIGTERM").isEqualTo(last);
@@ -145,6 +150,35 @@ class PersistIT {
       Path loaded = Files.createTempDirectory(top, "loaded");
       shell.regionfs("load", target, loaded).succeeded();
       assertThat(CheckpointJob.verify(loaded)).isGreaterThanOrEqualTo(leastStep);
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void runFallsBackAndItsHostsCopyTheirOwnShards() throws Exception {
+    String job =
+        """
+        job() {
+          regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --persist ck=saved -- ssh gpu02 "cd /tmp/m/ck; $1"
+        }
+        """;
+    try (SshHosts hosts = new SshHosts(2)) {
+      Shell.Result first =
+          hosts.on(
+              "gpu01",
+              job
+                  + "job 'mkdir 1; seq 400000 >1/shard; echo 1 >1/state; ls ../.regionfs-persist-*'");
+      assertThat(first.succeeded().out()).contains(".copier");
+      assertThat(first.err()).contains("; quiet").doesNotContain("copied through");
+      assertThat(hosts.on("gpu01", job + "job 'mkdir 2; seq 400000 >2/shard; exit 1'").err())
+          .contains("; partial");
+      Shell.Result third =
+          hosts.on("gpu01", job + "job 'ls; getfattr --only-values -n user.regionfs.home 1/shard'");
+      assertThat(third.succeeded().out()).isEqualTo("1\ngpu02");
+      assertThat(third.err())
+          .contains("2 had fewer files", "falling back to the quiet")
+          .doesNotContain("copied through");
+      assertThat(hosts.traces()).isEmpty();
     }
   }
 

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -50,8 +51,14 @@ abstract class PersistFixture {
     target.close();
   }
 
+  /** No generation becomes quiet, however slowly the test runs. */
   static Persister.Options keeping(int generations) {
-    return new Persister.Options(generations, Exclusions.NONE, false, false);
+    return new Persister.Options(
+        generations,
+        Exclusions.NONE,
+        false,
+        false,
+        new QuietRule(Duration.ofDays(1), Exclusions.NONE));
   }
 
   Persister.Outcome persist() throws IOException {

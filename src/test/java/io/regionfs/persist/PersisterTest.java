@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.Progress;
+import io.regionfs.testing.Polling;
+import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -14,9 +16,13 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -75,8 +81,103 @@ class PersisterTest extends PersistFixture {
   }
 
   @Test
-  void aFileThatIsAlwaysOverwrittenFailsWithItsNameUntilItIsExcluded() throws IOException {
-    write("a/table.db", LARGE);
+  void aSmallFileThatIsAlwaysOverwrittenIsKeptInMemory() throws IOException {
+    write("status.json", LARGE);
+    List<Map<String, Long>> states = new ArrayList<>();
+    persist(
+        tree,
+        new SteppedTarget(
+            target,
+            any -> {
+              states.add(contents(tree));
+              write("status.json", LARGE);
+            }),
+        keeping(1));
+    assertThat(states).contains(contents(load()));
+  }
+
+  @Test
+  void filesThatComeAndGoDoNotStarveAPass() throws Exception {
+    write("step-1/shard", 10 * LARGE);
+    Map<String, Long> checkpoint = contents(tree);
+    AtomicBoolean ended = new AtomicBoolean();
+    FutureTask<Integer> spool =
+        new FutureTask<>(
+            () -> {
+              int number = 0;
+              for (; !ended.get(); number++) {
+                Files.writeString(tree.resolve("tmp" + number), "x");
+                Files.deleteIfExists(tree.resolve("tmp" + (number - 200)));
+              }
+              return number;
+            });
+    DaemonThreads.start(spool, "spool");
+    try {
+      Polling.await("a full spool", () -> countNames() > 150);
+      persist();
+    } finally {
+      ended.set(true);
+      assertThat(spool.get()).isPositive();
+    }
+    assertThat(contents(load())).containsAllEntriesOf(checkpoint);
+  }
+
+  private long countNames() throws IOException {
+    try (Stream<Path> names = Files.list(tree)) {
+      return names.count();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void whatAKilledPassHasLeftInAFullTargetIsDeleted(boolean isFirst) throws IOException {
+    if (!isFirst) {
+      write("shard", LARGE);
+      persist();
+    }
+    write("shard", LARGE);
+    assertThatThrownBy(
+            () ->
+                persistWith(
+                    "after write.*",
+                    any -> {
+                      throw new IOException("killed");
+                    }))
+        .hasMessage("killed");
+    int room = target.list(Keys.FILES).size();
+    Target small =
+        new SteppedTarget(
+            target,
+            moment -> {
+              if (moment.startsWith("within write") && target.list(Keys.FILES).size() > room) {
+                throw new IOException("No space left on device");
+              }
+            });
+    persist(tree, small, keeping(1));
+    assertRestorable();
+    assertNoGarbage();
+  }
+
+  @Test
+  void aLoadFindsPrunedKeysInNewerGenerationsOrSaysSo() throws IOException {
+    write("shard", 20 * LARGE);
+    write("state", 10);
+    write("log", 10);
+    persist();
+    Restore slow = Restore.of(target, OptionalLong.empty()).orElseThrow();
+    write("state", 20);
+    Files.writeString(tree.resolve("log"), "more", StandardOpenOption.APPEND);
+    persist(tree, target, keeping(1));
+    Progress progress = new Progress();
+    slow.load(top.resolve("copy"), false, progress);
+    assertThat(contents(top.resolve("copy"))).containsOnlyKeys("shard", "log");
+    assertThat(top.resolve("copy/log")).hasSize(10);
+    assertThat(progress.problems()).singleElement().asString().contains("state", "has pruned it");
+  }
+
+  @Test
+  void aLargeFileThatIsAlwaysOverwrittenFailsWithItsNameUntilItIsExcluded() throws IOException {
+    write("a/table.db", 17 << 20);
     write("shard", 10);
     Target busy = new SteppedTarget(target, any -> storeWithoutTrace("a/table.db"));
     assertThatThrownBy(() -> persist(tree, busy, keeping(1)))
@@ -140,7 +241,9 @@ class PersisterTest extends PersistFixture {
     bytes[bytes.length - 40] ^= 1;
     Files.write(damaged, bytes);
     if (ofManifest) {
-      assertThatThrownBy(this::load).hasMessageContaining("is damaged");
+      assertThatThrownBy(this::load).hasMessageContainingAll("is damaged", "regionfs generations");
+      assertThatThrownBy(() -> Restore.of(target, OptionalLong.empty()))
+          .hasMessageContaining("load --generation 1");
     } else {
       assertThat(load(2, tree).problems()).singleElement().asString().contains("wrong checksum");
     }

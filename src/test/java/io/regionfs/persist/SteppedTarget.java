@@ -91,4 +91,14 @@ record SteppedTarget(Target real, Step step) implements Target {
 
   @Override
   public void close() {}
+
+  @Override
+  public void flush() throws IOException {
+    real.flush();
+  }
+
+  @Override
+  public String toString() {
+    return real.toString();
+  }
 }

@@ -57,7 +57,8 @@ public final class PersistCommand implements Callable<Integer> {
   @Option(
       names = "--keep",
       paramLabel = "N",
-      description = "Delete all but the newest N generations. Default: as before, or 3.")
+      description =
+          "Keep the newest N generations, and the last quiet one. Default: as before, or 3.")
   private @Nullable Integer keep;
 
   @Option(
@@ -72,6 +73,29 @@ public final class PersistCommand implements Callable<Integer> {
           "Send all files, even if DIR is empty, or has neither written nor loaded the newest"
               + " generation. Older generations are then deleted as usual.")
   private boolean force;
+
+  @Option(
+      names = "--quiet-time",
+      paramLabel = "TIME",
+      description = "A generation is quiet if only logs have changed for so long. Default: 5s.")
+  private @Nullable String quietTime;
+
+  @Option(
+      names = "--marker",
+      paramLabel = "GLOB",
+      description =
+          "The file that the job writes last in a checkpoint. It decides which generations are quiet. Can be repeated.")
+  private List<String> markers = new ArrayList<>();
+
+  @Option(
+      names = "--assist",
+      description =
+          "Until a signal, copy this host's files for each 'persist' and 'load' of DIR and TARGET on another host.")
+  private boolean assist;
+
+  /** For the agents of 'run'. */
+  @Option(names = "--until-end-of-input", hidden = true)
+  private boolean untilEndOfInput;
 
   @Option(names = "--json", description = "Print one JSON object for each generation.")
   private boolean json;
@@ -93,13 +117,29 @@ public final class PersistCommand implements Callable<Integer> {
     Persister.Options options;
     Optional<Duration> interval;
     try {
-      options = new Persister.Options(keep, new Exclusions(excluded), force, false);
+      options =
+          new Persister.Options(
+              keep,
+              new Exclusions(excluded),
+              force,
+              false,
+              Schedule.quietRule("--quiet-time", quietTime, markers));
+      if (assist) {
+        requireNoPassOptions(command);
+      }
       interval = Optional.ofNullable(every).map(text -> Schedule.interval("--every", text));
-      if (!Targets.isUrl(target)) {
+      if (!assist && !Targets.isUrl(target)) {
         requireApart(UserInput.path(target));
       }
     } catch (IllegalArgumentException e) {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
+    }
+    if (assist) {
+      try (Target opened = Targets.open(target, buckets, command)) {
+        new Assistance(command.commandLine().getOut(), this::warn)
+            .run(directory, opened, untilEndOfInput);
+      }
+      return 0;
     }
     Schedule.Output output = new Schedule.Output(this::print, this::warn, "--exclude");
     try (Target opened = Targets.open(target, buckets, command);
@@ -112,6 +152,17 @@ public final class PersistCommand implements Callable<Integer> {
       schedule.once();
     }
     return 0;
+  }
+
+  private static void requireNoPassOptions(CommandSpec command) {
+    for (String option :
+        List.of(
+            "--every", "--keep", "--exclude", "--force", "--quiet-time", "--marker", "--json")) {
+      if (command.commandLine().getParseResult().hasMatchedOption(option)) {
+        throw new IllegalArgumentException(
+            "--assist writes no generations: give " + option + " to the 'persist' that does");
+      }
+    }
   }
 
   private void requireApart(Path given) throws IOException {

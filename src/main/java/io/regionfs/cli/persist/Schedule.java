@@ -1,16 +1,20 @@
 package io.regionfs.cli.persist;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
 import io.regionfs.archive.Progress;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.model.UserInput;
+import io.regionfs.persist.JobState;
 import io.regionfs.persist.Manifest;
 import io.regionfs.persist.Persister;
+import io.regionfs.persist.QuietRule;
 import io.regionfs.persist.RefusedException;
 import io.regionfs.persist.Restore;
+import io.regionfs.persist.Stability;
 import io.regionfs.persist.Target;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
@@ -31,6 +35,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Persists a directory once or again and again, and tells the user how that goes. Passes run on a
@@ -42,6 +48,13 @@ public final class Schedule implements AutoCloseable {
   private static final Duration USUAL_WARNING_PAUSE = Duration.ofMinutes(1);
   private static final Duration MOST_INTERVAL = Duration.ofDays(365);
   private static final int MOST_NAMED = 10;
+  private static final Duration LEAST_LOOK_PAUSE = Duration.ofMillis(500);
+
+  /** Looks take at most a fifth of the time. */
+  private static final int PAUSE_PER_LOOK = 4;
+
+  /** A pass waits for a large file until so many intervals after the last one. */
+  private static final int MOST_INTERVALS = 3;
 
   private final Path directory;
   private final Target target;
@@ -51,6 +64,9 @@ public final class Schedule implements AutoCloseable {
   private final Semaphore wakeUps = new Semaphore(0);
   private final Set<String> warned = new HashSet<>();
   private volatile boolean ending;
+
+  /** Whether the last pass has succeeded, and a quiet generation should follow it. */
+  private boolean awaitsQuiet;
 
   /**
    * @param excludeOption the name that this option has in the command
@@ -68,7 +84,8 @@ public final class Schedule implements AutoCloseable {
       long sentFiles,
       long sentBytes,
       double seconds,
-      List<String> growing) {
+      List<String> growing,
+      String state) {
     public String text() {
       String all = Counts.files(files) + ", " + Sizes.format(bytes);
       if (!changed) {
@@ -78,7 +95,7 @@ public final class Schedule implements AutoCloseable {
       String some =
           growing.stream().limit(MOST_NAMED).collect(Collectors.joining(", "))
               + (growing.size() > MOST_NAMED ? ", …" : "");
-      return "Persisted %s as generation %d of %s: %s; sent %s, %s in %.1f s%s"
+      return "Persisted %s as generation %d of %s: %s; sent %s, %s in %.1f s%s%s"
           .formatted(
               directory,
               generation,
@@ -87,6 +104,7 @@ public final class Schedule implements AutoCloseable {
               Counts.files(sentFiles),
               Sizes.format(sentBytes),
               seconds,
+              "; " + state,
               growing.isEmpty() ? "" : "; still growing: " + some);
     }
   }
@@ -110,12 +128,20 @@ public final class Schedule implements AutoCloseable {
   }
 
   /**
+   * @param time the value of the option, if it was given
+   */
+  public static QuietRule quietRule(String option, @Nullable String time, List<String> markers) {
+    return new QuietRule(
+        time == null ? QuietRule.DEFAULT.time() : interval(option, time), new Exclusions(markers));
+  }
+
+  /**
    * Returns when the present state is safe.
    *
    * @throws CommandException with the failure as its cause
    */
   public void once() throws InterruptedException {
-    output.reports.accept(pass(USUAL_WARNING_PAUSE, "not finished yet"));
+    output.reports.accept(pass(USUAL_WARNING_PAUSE, "not finished yet", true));
   }
 
   public void onLoaded(Restore restore) throws IOException {
@@ -134,13 +160,15 @@ public final class Schedule implements AutoCloseable {
     }
   }
 
-  /** Begins a pass after each interval, until {@link #end} is called. Failures are warnings. */
+  /**
+   * Begins a pass after each interval, and as soon as the directory is quiet if the last one was
+   * not, until {@link #end} is called. Failures are warnings.
+   */
   public void repeat(Duration interval) throws InterruptedException {
     long start = System.nanoTime();
     boolean hasFailed = false;
     while (true) {
-      boolean isAsked =
-          wakeUps.tryAcquire(start + interval.toNanos() - System.nanoTime(), TimeUnit.NANOSECONDS);
+      boolean isAsked = awaitPass(start, interval);
       wakeUps.drainPermits();
       if (ending) {
         return;
@@ -157,6 +185,44 @@ public final class Schedule implements AutoCloseable {
         output.warnings.accept("warning: " + e.getMessage());
       }
     }
+  }
+
+  /** Returns when the next pass is due: true if {@link #hurry} has asked for it. */
+  private boolean awaitPass(long lastStart, Duration interval) throws InterruptedException {
+    long pause = LEAST_LOOK_PAUSE.toNanos();
+    for (boolean isDue = false; ; ) {
+      long left = lastStart + (isDue ? MOST_INTERVALS : 1) * interval.toNanos() - System.nanoTime();
+      if (wakeUps.tryAcquire(
+          awaitsQuiet || isDue ? Math.min(pause, left) : left, TimeUnit.NANOSECONDS)) {
+        return true;
+      }
+      long start = System.nanoTime();
+      if (start - lastStart >= MOST_INTERVALS * interval.toNanos()) {
+        return false;
+      }
+      isDue = start - lastStart >= interval.toNanos();
+      Persister.Advice advice = look();
+      if (advice == Persister.Advice.PASS || (isDue && advice != Persister.Advice.WAIT)) {
+        return wakeUps.tryAcquire();
+      }
+      pause = Math.max(LEAST_LOOK_PAUSE.toNanos(), PAUSE_PER_LOOK * (System.nanoTime() - start));
+    }
+  }
+
+  private Persister.Advice look() throws InterruptedException {
+    try {
+      return passes
+          .submit(persister::look)
+          .get(USUAL_WARNING_PAUSE.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (ExecutionException | TimeoutException e) {
+      awaitsQuiet = false;
+      return Persister.Advice.NONE; // the next pass reports it
+    }
+  }
+
+  /** For any thread. */
+  public void onJobEnded(JobState state) {
+    persister.onJobEnded(state);
   }
 
   /** Whether a pass has failed only because there are no files. */
@@ -176,13 +242,17 @@ public final class Schedule implements AutoCloseable {
   }
 
   private Report pass(Duration interval) throws InterruptedException {
-    return pass(Collections.max(List.of(interval, LEAST_WARNING_PAUSE)), "warning: falling behind");
+    return pass(
+        Collections.max(List.of(interval, LEAST_WARNING_PAUSE)), "warning: falling behind", false);
   }
 
-  private Report pass(Duration late, String lateness) throws InterruptedException {
+  private Report pass(Duration late, String lateness, boolean isLast) throws InterruptedException {
     long start = System.nanoTime();
     Progress sent = new Progress();
-    Future<Persister.Outcome> running = passes.submit(() -> persister.persist(sent));
+    awaitsQuiet = false;
+    Future<Persister.Outcome> running =
+        passes.submit(
+            () -> isLast ? persister.confirm(persister.persist(sent)) : persister.persist(sent));
     while (true) {
       try {
         return report(running.get(late.toNanos(), TimeUnit.NANOSECONDS), sent, start);
@@ -201,6 +271,10 @@ public final class Schedule implements AutoCloseable {
   }
 
   private String reason(Throwable failure) {
+    if (failure instanceof FileChangedException changed && changed.hasGivenWay()) {
+      return changed.getMessage()
+          + ": lend more memory, save less often, or choose a faster target";
+    }
     if (failure instanceof FileChangedException) {
       return "%s: leave it out with %s, or have the program write a new file and rename it"
           .formatted(failure.getMessage(), output.excludeOption);
@@ -211,7 +285,8 @@ public final class Schedule implements AutoCloseable {
   }
 
   private Report report(Persister.Outcome outcome, Progress sent, long start) {
-    outcome.warnings().stream()
+    awaitsQuiet = !outcome.stability().isAtLeast(Stability.FINAL);
+    Stream.concat(outcome.warnings().stream(), sent.warnings().stream())
         .map(Progress.Warning::text)
         .filter(warned::add)
         .forEach(output.warnings);
@@ -230,7 +305,8 @@ public final class Schedule implements AutoCloseable {
         sent.files(),
         sent.bytes(),
         (System.nanoTime() - start) / 1e9,
-        manifest.growing());
+        manifest.growing(),
+        outcome.stability().word());
   }
 
   private String age() {

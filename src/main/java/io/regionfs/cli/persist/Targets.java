@@ -19,7 +19,23 @@ import picocli.CommandLine.ParameterException;
 public final class Targets {
   private static final Pattern URL = Pattern.compile("\\s*([a-zA-Z][a-zA-Z0-9+.-]*://|[sS]3:/).*");
 
+  /** As rclone and scp name other hosts. A time of day is no such name. */
+  private static final Pattern REMOTE = Pattern.compile("(?![^/:]*\\d\\d:\\d\\d(?!\\d))[^/]*:.*");
+
   private Targets() {}
+
+  /** A checkpoint that was meant for a server must not go below the working directory. */
+  public static void requireMeantAsDirectory(String text, boolean hasBucketOptions) {
+    Path path = UserInput.path(text);
+    if (Files.isDirectory(path.resolve("manifests")) || text.matches("\\.{0,2}/.*")) {
+      return;
+    }
+    if (REMOTE.matcher(text).matches() || (hasBucketOptions && !path.isAbsolute())) {
+      throw new IllegalArgumentException(
+          "%s would be a local directory: write s3://BUCKET/PREFIX for a bucket, or ./%s"
+              .formatted(text, text));
+    }
+  }
 
   public static boolean isUrl(String text) {
     return URL.matcher(text).matches();
@@ -36,6 +52,7 @@ public final class Targets {
         throw new IllegalArgumentException(
             "a target is a directory or s3://BUCKET/PREFIX: name the server with --endpoint-url");
       }
+      requireMeantAsDirectory(text, !buckets.arguments().isEmpty());
       Path path = UserInput.path(text);
       if (Files.exists(path) && !Files.isDirectory(path)) {
         throw new CommandException(

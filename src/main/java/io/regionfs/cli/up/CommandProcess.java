@@ -40,6 +40,7 @@ final class CommandProcess {
   private final JobEnd jobEnd;
   private final Duration grace;
   private volatile @Nullable Process running;
+  private boolean wasSignalled;
 
   /**
    * From now on SIGUSR1 and SIGUSR2 are for the command, and do nothing while there is none.
@@ -51,6 +52,11 @@ final class CommandProcess {
     this.grace = grace;
     this.reporter = reporter;
     FORWARDED.forEach((name, number) -> Signals.register(name, () -> forward(number)));
+  }
+
+  /** Whether a signal to this process has ended the command. */
+  boolean wasSignalled() {
+    return wasSignalled;
   }
 
   private void forward(int signal) {
@@ -85,6 +91,7 @@ final class CommandProcess {
         reportLeftovers(tree);
       } catch (InterruptedException e) {
         running = null; // a signal: the command ends now
+        wasSignalled = true;
       }
       try {
         end(tree);

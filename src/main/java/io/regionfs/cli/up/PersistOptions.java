@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -26,7 +27,7 @@ final class PersistOptions {
       names = "--persist",
       paramLabel = "SUBDIR=TARGET",
       description =
-          "Load the newest generation of TARGET into this directory of the filesystem, and"
+          "Load the last good generation of TARGET into this directory of the filesystem, and"
               + " persist it during and after the command: see 'regionfs persist'. Can be repeated.")
   private List<String> pairs = new ArrayList<>();
 
@@ -48,12 +49,32 @@ final class PersistOptions {
       description = "Do not persist these names or paths. Can be repeated.")
   private List<String> excluded = new ArrayList<>();
 
+  @Option(
+      names = "--persist-quiet-time",
+      paramLabel = "TIME",
+      description = "A generation is quiet if only logs have changed for so long. Default: 5s.")
+  private @Nullable String quietTime;
+
+  @Option(
+      names = "--persist-marker",
+      paramLabel = "GLOB",
+      description = "The file that the job writes last in a checkpoint. Can be repeated.")
+  private List<String> markers = new ArrayList<>();
+
+  @Option(
+      names = "--persist-fallback",
+      paramLabel = "TIME",
+      description =
+          "Give up so much of the job's work to load a quiet generation. 0: load the newest. Default: 15m.")
+  private @Nullable String fallback;
+
   @Mixin private final BucketOptions buckets = new BucketOptions();
 
   /**
    * @param targets by directory
    */
-  record Plan(Map<Path, String> targets, Duration interval, Persister.Options options) {}
+  record Plan(
+      Map<Path, String> targets, Duration interval, Duration fallback, Persister.Options options) {}
 
   /**
    * @throws IllegalArgumentException for what is wrong, before any host is asked
@@ -62,6 +83,9 @@ final class PersistOptions {
     if (pairs.isEmpty()
         && (every != null
             || keep != null
+            || quietTime != null
+            || fallback != null
+            || !markers.isEmpty()
             || !excluded.isEmpty()
             || !buckets.arguments().isEmpty())) {
       throw new IllegalArgumentException(
@@ -72,16 +96,34 @@ final class PersistOptions {
     return new Plan(
         targets,
         Schedule.interval("--persist-every", every == null ? "1m" : every),
-        new Persister.Options(keep, new Exclusions(excluded), false, true));
+        fallback(),
+        new Persister.Options(
+            keep,
+            new Exclusions(excluded),
+            false,
+            true,
+            Schedule.quietRule("--persist-quiet-time", quietTime, markers)));
   }
 
-  private static void add(String pair, String mountPoint, Map<Path, String> targets) {
+  private Duration fallback() {
+    String text = Objects.requireNonNullElse(fallback, "15m");
+    return text.matches("0+[smhd]?")
+        ? Duration.ZERO
+        : Schedule.interval("--persist-fallback", text);
+  }
+
+  private void add(String pair, String mountPoint, Map<Path, String> targets) {
     String[] parts = pair.split("=", 2);
     Path directory = Path.of(mountPoint).resolve(parts[0]).normalize();
     if (parts.length < 2 || parts[0].isEmpty() || !directory.startsWith(mountPoint)) {
       throw new IllegalArgumentException(
           "--persist takes a directory in %s and a target, such as checkpoints=s3://runs/7"
               .formatted(mountPoint));
+    }
+    if (!Targets.isUrl(parts[1])) {
+      boolean hasBucket =
+          pairs.stream().anyMatch(one -> Targets.isUrl(one.replaceFirst("[^=]*=", "")));
+      Targets.requireMeantAsDirectory(parts[1], !hasBucket && !buckets.arguments().isEmpty());
     }
     String target =
         Targets.isUrl(parts[1])
@@ -104,6 +146,7 @@ final class PersistOptions {
   String command(Path directory, Target target) {
     List<Object> words = new ArrayList<>(List.of("persist", directory, target.toString()));
     excluded.forEach(pattern -> words.addAll(List.of("--exclude", pattern)));
+    markers.forEach(pattern -> words.addAll(List.of("--marker", pattern)));
     words.addAll(buckets.arguments());
     return Program.command(words.toArray());
   }

@@ -7,9 +7,12 @@ import io.regionfs.cli.persist.Targets;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
+import io.regionfs.persist.Copier;
 import io.regionfs.persist.Generation;
+import io.regionfs.persist.JobState;
 import io.regionfs.persist.Manifest;
 import io.regionfs.persist.Restore;
+import io.regionfs.persist.Stability;
 import io.regionfs.persist.Target;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
@@ -23,6 +26,8 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 
 /**
@@ -36,6 +41,8 @@ final class PersistedDirectories implements AutoCloseable {
   private final List<Directory> directories = new CopyOnWriteArrayList<>();
   private final List<Thread> threads = new ArrayList<>();
   private final Set<Directory> unsaved = ConcurrentHashMap.newKeySet();
+
+  private @Nullable HostCopiers copiers;
 
   private record Directory(Path path, Target target, Schedule schedule) {}
 
@@ -69,7 +76,8 @@ final class PersistedDirectories implements AutoCloseable {
    *
    * @throws CommandException if the command must not start
    */
-  void start() throws InterruptedException {
+  void start(Agents agents, List<String> hosts) throws IOException, InterruptedException {
+    copiers = HostCopiers.start(agents, hosts, plan.targets(), options.buckets().arguments());
     for (Directory directory : directories) {
       try {
         restore(directory);
@@ -94,7 +102,9 @@ final class PersistedDirectories implements AutoCloseable {
       directory.schedule.once(); // shows that the target can be written
       return;
     }
-    Manifest manifest = restore.get().manifest();
+    Restore chosen = restore.get().resumable(plan.fallback());
+    explain(restore.get(), chosen);
+    Manifest manifest = chosen.manifest();
     say(
         "loading generation %d of %s, which is %s old: %s, %s"
             .formatted(
@@ -104,7 +114,7 @@ final class PersistedDirectories implements AutoCloseable {
                 Counts.files(manifest.files().size()),
                 Sizes.format(manifest.bytes())));
     Progress progress = new Progress();
-    restore.get().load(directory.path, true, progress); // it is newer than a stage-in
+    chosen.load(directory.path, true, progress); // it is newer than a stage-in
     progress.warnings().forEach(warning -> say(warning.text()));
     progress.problems().forEach(problem -> say(problem.file() + ": " + problem.reason()));
     if (!progress.problems().isEmpty()) {
@@ -112,7 +122,35 @@ final class PersistedDirectories implements AutoCloseable {
           "see the lines above; to go on from the generation before, remove %s/%s"
               .formatted(directory.target, manifest.key()));
     }
-    directory.schedule.onLoaded(restore.get());
+    directory.schedule.onLoaded(chosen);
+  }
+
+  private void explain(Restore newest, Restore chosen) throws IOException {
+    String reason = newest.manifest().assessment().map(Manifest.Assessment::reason).orElse("");
+    if (!reason.isEmpty() && !newest.stability().isAtLeast(Stability.FINAL)) {
+      long number = chosen.manifest().generation();
+      String choice =
+          number == newest.manifest().generation()
+              ? "no better one is within --persist-fallback"
+              : "falling back to the %s generation %d; --persist-fallback 0 loads the newest"
+                  .formatted(chosen.stability().word(), number);
+      say(
+          "generation %d may have half a checkpoint, as %s: %s"
+              .formatted(newest.manifest().generation(), reason, choice));
+    }
+  }
+
+  /**
+   * @param wasWarned asked only if that matters
+   */
+  void onCommandEnded(int exitCode, BooleanSupplier wasWarned) {
+    if (!isEmpty()) {
+      JobState state =
+          exitCode == 0
+              ? JobState.SUCCEEDED
+              : wasWarned.getAsBoolean() ? JobState.WARNED : JobState.FAILED;
+      directories.forEach(directory -> directory.schedule.onJobEnded(state));
+    }
   }
 
   private void persist(Directory directory) {
@@ -140,6 +178,16 @@ final class PersistedDirectories implements AutoCloseable {
     directories.forEach(directory -> directory.schedule.end());
     for (Thread thread : threads) {
       thread.join();
+    }
+    if (copiers != null) {
+      copiers.end();
+    }
+    for (Directory directory : directories) {
+      try {
+        Copier.removeMailbox(directory.path, directory.target);
+      } catch (IOException e) {
+        say("warning: the directory of the hosts' copiers stays: " + Directories.explain(e));
+      }
     }
     return unsaved.isEmpty();
   }

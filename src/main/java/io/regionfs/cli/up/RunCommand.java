@@ -181,7 +181,7 @@ public final class RunCommand implements Callable<Integer> {
     agents.reporter().say(cluster.text());
     AtomicBoolean running = new AtomicBoolean(true);
     agents.reportBreaks(running::get);
-    persisted.start();
+    persisted.start(agents, cluster.hosts());
     int exitCode =
         process.run(
             words,
@@ -195,6 +195,8 @@ public final class RunCommand implements Callable<Integer> {
             agents,
             cluster.plan().hosts());
     running.set(false);
+    persisted.onCommandEnded(
+        exitCode, () -> process.wasSignalled() || jobEnd.wasWarned(agents, cluster.hosts()));
     boolean requeues = requeue && jobEnd.wasWarned(agents, cluster.hosts());
     boolean succeeded = true;
     if (jobEnd.hasBegun() && !cluster.plan().job().isEmpty()) {

@@ -69,6 +69,7 @@ public final class Agent {
   }
 
   private final WorkDirectory work;
+  private final CopierProcesses copiers = new CopierProcesses();
   private final Map<String, Handler<Object, Object>> handlers = new HashMap<>();
   private final AtomicLong progress = new AtomicLong();
   private volatile @Nullable HostShare share;
@@ -107,8 +108,21 @@ public final class Agent {
     perform(AgentCall.FORGET, hosts -> share().forget(hosts.names()));
     answer(AgentCall.ALIVE, hosts -> new AgentCall.Names(share().alive(hosts.names())));
     perform(AgentCall.TAKE_NO_FILES, none -> share().takeNoFiles());
-    perform(AgentCall.KEEP, plan -> share().keep(plan));
-    perform(AgentCall.OUTLAST, process -> watchdog = process);
+    StepWarnings steps = new StepWarnings(() -> warned = true);
+    perform(
+        AgentCall.KEEP,
+        plan -> {
+          steps.ignore();
+          share().keep(plan);
+        });
+    perform(
+        AgentCall.OUTLAST,
+        process -> {
+          watchdog = process;
+          if (!Slurm.ownJob().isEmpty()) {
+            steps.listen();
+          }
+        });
     answer(AgentCall.WARNED, none -> new AgentCall.Warned(warned));
     answer(AgentCall.COUNT, none -> mount().count());
     perform(AgentCall.REMOVE, none -> share().removeAndAwaitGuards());
@@ -133,6 +147,9 @@ public final class Agent {
   }
 
   private void answerStagingCalls() {
+
+    perform(AgentCall.START_COPIERS, copiers::start);
+    perform(AgentCall.END_COPIERS, none -> copiers.end());
     TreeCopy copier = new TreeCopy(progress);
     JobChanges changes = new JobChanges(progress);
     answer(
@@ -295,6 +312,7 @@ public final class Agent {
         .children()
         .filter(child -> child.info().command().orElse("").matches(".*/(tar|find)"))
         .forEach(ProcessHandle::destroyForcibly);
+    copiers.kill();
     try {
       if (share != null) {
         if (!bySignal && share().wouldLeaveRun() && isConnectionBroken()) {

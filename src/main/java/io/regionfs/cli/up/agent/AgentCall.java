@@ -47,6 +47,12 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<ClusterPlan, Mounted> MOUNT =
       new AgentCall<>("mount", ClusterPlan.class, Mounted.class, Duration.ofMinutes(2));
 
+  public static final AgentCall<CopierProcesses.Wanted, Empty> START_COPIERS =
+      new AgentCall<>("start-copiers", CopierProcesses.Wanted.class, Empty.class, SHORT);
+
+  public static final AgentCall<Empty, Empty> END_COPIERS =
+      new AgentCall<>("end-copiers", Empty.class, Empty.class, Duration.ofSeconds(10));
+
   /** Writes files of these names into the mount. */
   public static final AgentCall<Names, Empty> WRITE_PROBES =
       new AgentCall<>("write-probes", Names.class, Empty.class, SHORT);

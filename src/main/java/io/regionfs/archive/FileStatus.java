@@ -1,0 +1,66 @@
+package io.regionfs.archive;
+
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.SystemCallException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * What a regular file shows without being opened.
+ *
+ * @param version of its bytes; empty if it has none
+ * @param isWritten whether a program has it open for writing, as far as that is known
+ */
+public record FileStatus(String name, FileStat stat, String version, boolean isWritten) {
+  private static final Duration POLL = Duration.ofMillis(20);
+
+  /** Empty if the name leads to no regular file. */
+  public static Optional<FileStatus> of(int root, String name) throws IOException {
+    try (DeepPath at = DeepPath.of(root, name)) {
+      FileStat stat = FilesAt.stat(at.directory(), at.path());
+      if (!stat.isFile()) {
+        return Optional.empty();
+      }
+      String version = MountAttributes.version(root, name);
+      return Optional.of(
+          new FileStatus(name, stat, Objects.requireNonNullElse(version, ""), "".equals(version)));
+    } catch (SystemCallException e) {
+      HeldTree.requireRace(name, e);
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * As {@link #of}, but waits for a file's version, which comes a moment after its last close.
+   *
+   * @param deadline by {@link System#nanoTime}
+   */
+  public static Optional<FileStatus> afterClose(int root, String name, long deadline)
+      throws IOException {
+    while (true) {
+      Optional<FileStatus> status = of(root, name);
+      if (status.filter(FileStatus::isWritten).isEmpty() || System.nanoTime() - deadline >= 0) {
+        return status;
+      }
+      LockSupport.parkNanos(POLL.toNanos());
+    }
+  }
+
+  /** All regular files below a directory, in no order, and not at one moment. */
+  public static Collection<FileStatus> below(int root, Exclusions excluded, Workers workers)
+      throws IOException {
+    List<String> names = new ArrayList<>();
+    new NameFinder(root, excluded, new Progress()).findAll(names::add);
+    Collection<FileStatus> found = new ConcurrentLinkedQueue<>();
+    workers.forEach(names, name -> of(root, name).ifPresent(found::add));
+    return found;
+  }
+}

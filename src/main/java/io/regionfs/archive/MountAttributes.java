@@ -1,0 +1,72 @@
+package io.regionfs.archive;
+
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.SystemCallException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a RegionFS mount tells any program about files and hosts. Other filesystems tell nothing.
+ */
+public final class MountAttributes {
+  private static final String VERSION = "user.regionfs.version";
+  private static final String HOSTS = "user.regionfs.hosts";
+  private static final Pattern HOST = Pattern.compile("(?m)^(here|there) (\\d{1,18}) (.+)$");
+
+  /** A host that takes new files. */
+  public record Host(String name, long freeBytes, boolean isHere) {}
+
+  private MountAttributes() {}
+
+  /**
+   * The version of a file's bytes. Empty while the file is open for writing; null if the filesystem
+   * does not know.
+   */
+  static @Nullable String version(int root, String name) throws SystemCallException {
+    return attribute(root, name, VERSION);
+  }
+
+  static @Nullable String version(int descriptor) throws SystemCallException {
+    return text(FilesAt.xattr(descriptor, VERSION));
+  }
+
+  /** Empty if the file has none. */
+  public static String home(int root, String name) throws SystemCallException {
+    return Objects.requireNonNullElse(attribute(root, name, PlacementAttributes.HOME), "");
+  }
+
+  public static List<Host> hosts(int directory) throws SystemCallException {
+    return HOST.matcher(Objects.requireNonNullElse(attribute(directory, ".", HOSTS), ""))
+        .results()
+        .map(
+            line ->
+                new Host(
+                    line.group(3), Long.parseLong(line.group(2)), line.group(1).equals("here")))
+        .toList();
+  }
+
+  /** The name of this host. Empty if it takes no files. */
+  public static String here(List<Host> hosts) {
+    return hosts.stream().filter(Host::isHere).map(Host::name).findAny().orElse("");
+  }
+
+  /** What new files in the directory may use, within its quotas. */
+  public static long freeBytes(int directory) {
+    return Path.of("/proc/self/fd/" + directory).toFile().getUsableSpace();
+  }
+
+  private static @Nullable String attribute(int root, String name, String attribute)
+      throws SystemCallException {
+    try (DeepPath at = DeepPath.of(root, name)) {
+      return text(FilesAt.xattr(at.directory(), at.path(), attribute));
+    }
+  }
+
+  private static @Nullable String text(byte @Nullable [] value) {
+    return value == null ? null : new String(value, StandardCharsets.ISO_8859_1);
+  }
+}

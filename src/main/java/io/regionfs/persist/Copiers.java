@@ -1,0 +1,164 @@
+package io.regionfs.persist;
+
+import io.regionfs.archive.Digest;
+import io.regionfs.archive.MountAttributes;
+import io.regionfs.archive.Progress;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+
+/**
+ * The orders of one pass or load to the copiers of other hosts. The caller does whatever they have
+ * not done, under new keys or in new files, so a copier that was given up can do no harm. For one
+ * thread.
+ */
+final class Copiers implements AutoCloseable {
+  private static final Duration POLL = Duration.ofMillis(25);
+  private static final Duration BEAT_POLL = Duration.ofSeconds(1);
+  private static final Duration LONGEST_SILENCE = Duration.ofSeconds(8);
+
+  /** A disk may take long for the fsync of a shard. */
+  private static final Duration LONGEST_STALL = Duration.ofMinutes(5);
+
+  private final Optional<Mailbox> mailbox;
+  private final String here;
+  private final Progress progress;
+  private final List<Pending> pending = new ArrayList<>();
+
+  private Copiers(Optional<Mailbox> mailbox, String here, Progress progress) {
+    this.mailbox = mailbox;
+    this.here = here;
+    this.progress = progress;
+  }
+
+  static Copiers none() {
+    return new Copiers(Optional.empty(), "", new Progress());
+  }
+
+  /**
+   * @param progress gets warnings, and the bytes of each order until that has ended
+   */
+  static Copiers of(Path directory, Target target, Progress progress) {
+    try {
+      return new Copiers(
+          Mailbox.find(directory, target),
+          MountAttributes.here(Mailbox.hostsAt(directory)),
+          progress);
+    } catch (IOException e) {
+      progress.warning("", "other hosts cannot assist: " + e.getMessage());
+      return none();
+    }
+  }
+
+  /** Returns false if no copier of another host gets the order. */
+  boolean order(String host, Supplier<Mailbox.Order> order) {
+    if (mailbox.isEmpty() || host.equals(here) || !mailbox.get().has(Mailbox.presenceOf(host))) {
+      return false;
+    }
+    Pending one = new Pending(mailbox.get(), host);
+    try {
+      mailbox.get().put(one.name + Mailbox.ORDER, order.get());
+      pending.add(one);
+      return true;
+    } catch (IOException e) {
+      warn(host, String.valueOf(e.getMessage()));
+      return false;
+    }
+  }
+
+  /** Waits for all orders. Returns the files that are done, by name. */
+  Map<String, Digest> await() throws InterruptedIOException {
+    Map<String, Digest> done = new HashMap<>();
+    while (true) {
+      for (Pending one : List.copyOf(pending)) {
+        one.poll()
+            .ifPresent(
+                answer -> {
+                  done.putAll(answer.done());
+                  warn(one.host, answer.problem());
+                  pending.remove(one);
+                  one.end();
+                });
+      }
+      if (pending.isEmpty()) {
+        return done;
+      }
+      LockSupport.parkNanos(POLL.toNanos());
+      if (Thread.currentThread().isInterrupted()) {
+        throw new InterruptedIOException("interrupted");
+      }
+    }
+  }
+
+  private void warn(String host, String problem) {
+    if (!problem.isEmpty()) {
+      progress.warning(
+          host,
+          "its files are copied through this host, as its 'persist --assist' has failed: "
+              + problem);
+    }
+  }
+
+  private final class Pending {
+    final Mailbox box;
+    final String host;
+    final String name;
+    Mailbox.Beat beat = new Mailbox.Beat(0, 0);
+    long looked = System.nanoTime();
+    long heard = looked;
+    long moved = looked;
+
+    Pending(Mailbox box, String host) {
+      this.box = box;
+      this.host = host;
+      this.name = Mailbox.word(host) + "." + Keys.random();
+    }
+
+    Optional<Mailbox.Answer> poll() {
+      try {
+        Optional<Mailbox.Answer> answer = box.get(name + Mailbox.ANSWER, Mailbox.Answer.class);
+        if (answer.isEmpty() && System.nanoTime() - looked > BEAT_POLL.toNanos()) {
+          requireAlive();
+        }
+        return answer;
+      } catch (IOException e) {
+        box.remove(Mailbox.presenceOf(host)); // a copier that lives makes it again
+        return Optional.of(new Mailbox.Answer(Map.of(), String.valueOf(e.getMessage())));
+      }
+    }
+
+    private void requireAlive() throws IOException {
+      looked = System.nanoTime();
+      Mailbox.Beat now = box.get(name + Mailbox.BEAT, Mailbox.Beat.class).orElse(beat);
+      heard = now.equals(beat) ? heard : looked;
+      moved = now.bytes() == beat.bytes() ? moved : looked;
+      progress.bytes(now.bytes() - beat.bytes());
+      beat = now;
+      if (!box.has(name + Mailbox.ORDER) || looked - heard > LONGEST_SILENCE.toNanos()) {
+        throw new IOException("it does not answer");
+      }
+      if (looked - moved > LONGEST_STALL.toNanos()) {
+        throw new IOException("it makes no progress");
+      }
+    }
+
+    void end() {
+      progress.bytes(-beat.bytes());
+      box.withdraw(name);
+    }
+  }
+
+  @Override
+  public void close() {
+    pending.forEach(Pending::end);
+    pending.clear();
+  }
+}

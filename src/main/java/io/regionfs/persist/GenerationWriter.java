@@ -1,0 +1,182 @@
+package io.regionfs.persist;
+
+import io.regionfs.archive.Progress;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Stores the files of passes and commits their manifests. Passes that keep failing neither send a
+ * file twice nor fill the target. For one thread at a time.
+ */
+final class GenerationWriter {
+  /** Java gives no errno, and each S3 server has its own code. */
+  private static final Pattern FULL =
+      Pattern.compile(
+          "(?i)no space left|quota ?exceeded|storage ?full|insufficient ?(storage|capacity)|minimum free");
+
+  private final Target target;
+  private final Pruner pruner;
+
+  /** Our passes that have failed before their manifest, and the files that they have stored. */
+  private final Set<String> failedPasses = new HashSet<>();
+
+  private List<Manifest.Entry> leftovers = List.of();
+
+  GenerationWriter(Target target, Pruner pruner) {
+    this.target = target;
+    this.pruner = pruner;
+  }
+
+  List<Manifest.Entry> leftovers() {
+    return leftovers;
+  }
+
+  /** The files that the target has, and that nobody prunes until this generation exists. */
+  List<Manifest.Entry> reusable(Optional<Manifest> base, long number) throws IOException {
+    Map<String, Long> sizes = target.list(Keys.FILES);
+    return Stream.concat(
+            base.stream().flatMap(manifest -> manifest.files().stream()),
+            leftovers.stream().filter(entry -> Keys.generationOf(entry.key()).orElse(0) == number))
+        .filter(entry -> sizes.getOrDefault(entry.key(), -1L) == entry.file().size())
+        .toList();
+  }
+
+  /** Empty if a copier has left files to another pass. */
+  Optional<Generation> write(Pass pass, Manifest.Header header, Copiers copiers, Progress sent)
+      throws IOException {
+    try {
+      if (!store(pass, copiers, sent)) {
+        return Optional.empty();
+      }
+      Optional<Generation> written = commit(new Manifest(header, pass.entries()));
+      if (written.isPresent()) {
+        return written;
+      }
+    } catch (IOException e) {
+      // The winner of a race prunes our directories and uploads, and the files that we link.
+      if (BucketTarget.isOutage(e)
+          || Generation.numbers(target).ceiling(header.generation()) == null) {
+        throw e;
+      }
+    }
+    pass.writePlan(); // the winner may have pruned it before our last files arrived
+    throw new OvertakenException();
+  }
+
+  private boolean store(Pass pass, Copiers copiers, Progress sent) throws IOException {
+    deleteFailedExcept(pass.stored());
+    failedPasses.add(pass.name());
+    try {
+      boolean isComplete = pass.store(copiers, sent);
+      if (isComplete) {
+        failedPasses
+            .clear(); // even a commit that fails may take effect, and then needs their files
+      }
+      return isComplete;
+    } finally {
+      leftovers = pass.stored();
+    }
+  }
+
+  private void deleteFailedExcept(List<Manifest.Entry> needed) throws IOException {
+    if (!failedPasses.isEmpty()) {
+      pruner.deleteExcept(
+          needed.stream().map(Manifest.Entry::key).collect(Collectors.toSet()),
+          key -> Keys.passOf(key).filter(failedPasses::contains).isPresent());
+    }
+  }
+
+  static boolean isFull(IOException failure) {
+    return FULL.matcher(String.valueOf(failure.getMessage())).find();
+  }
+
+  /**
+   * Deletes what failed passes have left. Another process's pass may still run, so it is first made
+   * to lose: the newest generation is committed once more, under the number that the pass wants.
+   *
+   * @param source the directory's id
+   * @return whether more than our own files were deleted
+   */
+  boolean makeRoom(Optional<Manifest> base, String source, int keep) throws IOException {
+    leftovers = List.of();
+    deleteFailedExcept(leftovers);
+    int files = target.list(Keys.FILES).size();
+    long number = base.map(Manifest::generation).orElse(0L) + 1;
+    Optional<Manifest> newest = base;
+    if (target.list(Keys.PLANS).keySet().stream()
+        .anyMatch(key -> Keys.generationOf(key).orElse(0) == number)) {
+      Manifest again =
+          base.isPresent()
+              ? base.get().repeatedBy(Keys.newPass(number), source)
+              : new Manifest(
+                  new Manifest.Header(
+                      number,
+                      Keys.newPass(number),
+                      "",
+                      source,
+                      Instant.now(),
+                      keep,
+                      null,
+                      List.of()),
+                  List.of());
+      newest = commit(again).flatMap(Generation::manifest);
+      if (newest.isPresent() && base.isPresent()) {
+        History history = new History(target);
+        var unused = history.raise(again, history.stabilityOf(base.get()));
+      }
+    }
+    if (newest.isPresent()) {
+      pruner.prune(newest.get(), newest.get().generation() == number ? keep + 1 : keep);
+    }
+    return target.list(Keys.FILES).size() < files;
+  }
+
+  /** Empty if another pass has written this generation. */
+  private Optional<Generation> commit(Manifest manifest) throws IOException {
+    long number = manifest.generation();
+    byte[] bytes = ManifestFormat.write(manifest);
+    Generation written = new Generation(number, bytes);
+    if (Generation.numbers(target).ceiling(number) == null) {
+      target.create(manifest.key(), bytes); // a repeated request finds the key taken by the first
+    }
+    boolean isStored =
+        Generation.read(target, number)
+            .filter(stored -> stored.fingerprint().equals(written.fingerprint()))
+            .isPresent();
+    if (isStored && isNewestOrContinued(manifest)) {
+
+      leftovers = List.of();
+      return Optional.of(written);
+    }
+    if (isStored) {
+      target.delete(manifest.key());
+    }
+    return Optional.empty();
+  }
+
+  /** False if the number was free only because another writer had pruned its generation. */
+  private boolean isNewestOrContinued(Manifest manifest) throws IOException {
+    Long next = Generation.numbers(target).higher(manifest.generation());
+    return next == null
+        || Generation.read(target, next)
+            .flatMap(Generation::manifest)
+            .filter(later -> later.header().previous().equals(manifest.header().pass()))
+            .isPresent();
+  }
+
+  static final class OvertakenException extends IOException {
+    private static final long serialVersionUID = 1;
+
+    OvertakenException() {
+      super("another 'persist' keeps writing generations to the target first: end one of the two");
+    }
+  }
+}

@@ -1,0 +1,11 @@
+package io.regionfs.persist;
+
+/** What is known, at a pass, of the job that writes the directory. */
+public enum JobState {
+  RUNNING,
+  /** It has exited with 0. */
+  SUCCEEDED,
+  /** It has ended in another way after a warning, at which jobs save a checkpoint. */
+  WARNED,
+  FAILED
+}

@@ -1,0 +1,125 @@
+package io.regionfs.persist;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.regionfs.archive.Checksum;
+import io.regionfs.archive.Digest;
+import io.regionfs.archive.FileStatus;
+import io.regionfs.archive.Workers;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+
+/**
+ * Says which versions in a directory have the bytes of a generation whose manifest names other
+ * versions, as after a load. The note has to fit into one attribute. So it has a checksum of the
+ * versions for each group of files, and a changed file spoils its group. The groups of a small
+ * generation are single files.
+ */
+record KnownVersions(Lineage lineage, Workers workers) {
+  private static final int MOST_GROUPS = 1024;
+  private static final Duration CLOSE_DELAY = Duration.ofSeconds(2);
+
+  /** Notes the versions of the files that have just been loaded. */
+  void onLoaded(Generation newest, Manifest loaded) throws IOException {
+    note(newest, loaded, versionsNow(loaded, CLOSE_DELAY));
+  }
+
+  /**
+   * @param newest the note counts until the target has another generation
+   * @param versions by name, of files that are as in the manifest
+   */
+  void note(Generation newest, Manifest manifest, Map<String, String> versions) throws IOException {
+    if (manifest.files().stream()
+        .anyMatch(
+            entry ->
+                !versions
+                    .getOrDefault(entry.file().name(), entry.version())
+                    .equals(entry.version()))) {
+      String sums =
+          groups(manifest).stream()
+              .map(group -> sum(group, versions))
+              .collect(Collectors.joining(" "));
+      lineage.setVersions(newest.fingerprint() + " " + manifest.generation() + " " + sums);
+    }
+  }
+
+  /** The digests by version, as far as the note still holds. */
+  Map<String, Digest> read(Generation newest, Target target) throws IOException {
+    List<String> note = List.of(lineage.versions().split(" ", -1));
+    if (note.size() < 3
+        || !note.get(0).equals(newest.fingerprint())
+        || !note.get(1).matches("\\d{1,18}")) {
+      return Map.of();
+    }
+    long number = Long.parseLong(note.get(1));
+    Optional<Manifest> manifest =
+        number == newest.number()
+            ? newest.manifest()
+            : Generation.read(target, number).flatMap(Generation::manifest);
+    Map<String, Digest> known = new HashMap<>();
+    if (manifest.isPresent()) {
+      Map<String, String> versions = versionsNow(manifest.get(), Duration.ZERO);
+      Set<String> sums = Set.copyOf(note);
+      groups(manifest.get()).stream()
+          .filter(group -> sums.contains(sum(group, versions)))
+          .flatMap(List::stream)
+          .filter(entry -> versions.containsKey(entry.file().name()))
+          .forEach(entry -> known.put(versions.get(entry.file().name()), entry.digest()));
+    }
+    return known;
+  }
+
+  private Map<String, String> versionsNow(Manifest manifest, Duration patience) throws IOException {
+    long deadline = System.nanoTime() + patience.toNanos();
+    Map<String, String> versions = new ConcurrentHashMap<>();
+    workers.forEach(
+        manifest.files(),
+        entry ->
+            FileStatus.afterClose(lineage.directory(), entry.file().name(), deadline)
+                .filter(
+                    now ->
+                        !now.version().isEmpty()
+                            && now.stat().size() == entry.file().size()
+                            && now.stat().modified().equals(entry.file().modified()))
+                .ifPresent(now -> versions.put(now.name(), now.version())));
+    return versions;
+  }
+
+  /**
+   * Files of a similar size, and by name: neither a log nor an old checkpoint spoils many shards.
+   */
+  private static List<List<Manifest.Entry>> groups(Manifest manifest) {
+    int most = manifest.files().size() / MOST_GROUPS + 1;
+    List<List<Manifest.Entry>> groups = new ArrayList<>();
+    for (List<Manifest.Entry> similar :
+        manifest.files().stream()
+            .collect(
+                Collectors.groupingBy(
+                    entry -> entry.log() ? -1 : Long.numberOfLeadingZeros(entry.file().size())))
+            .values()) {
+      int length = Math.min(most, similar.size() / Long.SIZE + 1);
+      for (int at = 0; at < similar.size(); at += length) {
+        groups.add(similar.subList(at, Math.min(similar.size(), at + length)));
+      }
+    }
+    return groups;
+  }
+
+  private static String sum(List<Manifest.Entry> group, Map<String, String> versions) {
+    Checksum sum = new Checksum();
+    group.forEach(
+        entry ->
+            sum.add(
+                UTF_8.encode(
+                    entry.key() + " " + versions.getOrDefault(entry.file().name(), "") + "\n")));
+    return Long.toUnsignedString(sum.value(), Character.MAX_RADIX);
+  }
+}
