@@ -33,7 +33,7 @@ execute() {
   # Into a file, because a process that the step has left behind would keep a pipe open. Background jobs ignore these signals.
   env --default-signal=INT,QUIT timeout --kill-after 60 "${deadlines[$name]}m" bash -c "${commands[$name]}" >>"$logs/$name.log" 2>&1 &
   process=$!
-  trap 'kill -TERM "$process"; wait; exit' TERM HUP
+  trap 'trap "" INT TERM HUP; kill -TERM "$process"; wait; exit' INT TERM HUP
   tail -n +1 -s 0.2 -f --pid="$process" "$logs/$name.log" &
   wait "$process" || status=$?
   wait
@@ -97,6 +97,7 @@ report() {
 }
 
 interrupt() {
+  trap '' INT TERM HUP
   kill -TERM "${running[@]}" 2>/dev/null || true
   wait
   fail interrupted
