@@ -12,6 +12,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.monitor.RenewedValue;
 import io.regionfs.placement.Placer;
 import io.regionfs.proto.HomeCall;
@@ -148,6 +149,7 @@ final class MoveControl {
       }
       ClusterNode node = target.isEmpty() ? withRoom(file, from, lenders) : host(target, lenders);
       if (node == null) {
+        requireStayingCopy(file.layout(), from, lenders);
         return skipped(MoveMessages.Skipped.BACKUP_STAYS);
       }
       target = node.name();
@@ -162,6 +164,22 @@ final class MoveControl {
       return e.errno() == Errno.ENOENT && wanted.from() != 0
           ? skipped(MoveMessages.Skipped.GONE)
           : report(target, finished(e.errno().code(), e.detail()), 0, false);
+    }
+  }
+
+  /** All drained hosts may reboot at once. */
+  private static void requireStayingCopy(Layout layout, NodeId from, List<ClusterNode> lenders) {
+    ReplicaSet part = layout.part(Math.max(0, layout.partOf(from)));
+    if (lenders.stream()
+        .filter(host -> host.isLoadKnown() && !host.drained())
+        .map(ClusterNode::id)
+        .noneMatch(
+            host ->
+                !host.equals(from)
+                    && (host.equals(part.primary()) || part.inSync().contains(host)))) {
+      throw new FsException(
+          Errno.ENOSPC,
+          "its other copies are on hosts that are drained or away, and no further host has room");
     }
   }
 

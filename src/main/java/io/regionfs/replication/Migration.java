@@ -18,6 +18,7 @@ import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,6 +57,7 @@ final class Migration {
   private final NodeId from;
   private final Replicator replicator;
   private final FileHomes homes;
+  private final BooleanSupplier drained;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
   private volatile TakeOverProgress progress = TakeOverProgress.getDefaultInstance();
@@ -66,8 +68,10 @@ final class Migration {
 
   /**
    * @param from the part's primary, or the host whose backup moves
+   * @param drained whether this host is
    */
-  Migration(InodeId inode, NodeId from, Replicator replicator) {
+  Migration(InodeId inode, NodeId from, Replicator replicator, BooleanSupplier drained) {
+    this.drained = drained;
     this.environment = replicator.hosts().environment();
     this.inode = inode;
     this.from = from;
@@ -175,6 +179,9 @@ final class Migration {
     }
     primary = source;
     long size = sync(source);
+    if (drained.getAsBoolean()) { // its drain may have counted on the replica that would end now
+      throw new FsException(Errno.ENOSPC, "the other host is being drained");
+    }
     if (promotes) {
       // First: under a later version, another backup may have replaced the candidate.
       long version = homes.attributes(inode).layout().version();

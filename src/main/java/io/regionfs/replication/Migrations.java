@@ -65,7 +65,8 @@ public final class Migrations implements AutoCloseable {
       if (byTicket.size() > MOST_REMEMBERED) {
         byTicket.values().removeIf(one -> one.progress().getFinished());
       }
-      Migration begun = new Migration(inode, new NodeId(ask.getFrom()), replicator);
+      Migration begun =
+          new Migration(inode, new NodeId(ask.getFrom()), replicator, memory::isDraining);
       byTicket.put(ask.getTicket(), begun);
       Migration earlier = arriving.put(inode, begun);
       var unused =

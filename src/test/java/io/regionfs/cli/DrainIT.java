@@ -125,6 +125,23 @@ class DrainIT extends SharedCluster {
   }
 
   @Test
+  void aCopyThatStaysOnADrainedHostIsNotMadeThePrimary() throws Exception {
+    Files.writeString(directory("three", 3, 3).resolve("file"), "three");
+    await("all have copies", () -> held(1) + held(2) == 2);
+    try {
+      drain();
+      cluster.regionfs("drain", "host-2", cluster.mnt(3)).succeeded();
+      assertThat(
+              cluster
+                  .regionfs("move", "--to", "host-1", cluster.mnt(3).resolve("three/file"))
+                  .err())
+          .contains("is being drained");
+    } finally {
+      cluster.regionfs("drain", "--undo", "host-2", cluster.mnt(3)).succeeded();
+    }
+  }
+
+  @Test
   void aCopyThatIsBeingMadeLeavesToo() throws Exception {
     Files.write(cluster.mnt(3).resolve("ballast"), new byte[8 << 20]);
     Path file = Files.write(cluster.mnt(2).resolve("file"), new byte[16 << 20]);

@@ -4,9 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.ShellWords;
 import io.regionfs.testing.Polling;
+import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
+
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Reboots the hosts of clusters of {@code up}, and brings them back with the printed commands. */
@@ -78,6 +84,37 @@ class MaintenanceIT {
           .contains("alone, until 3 hosts");
       hosts.reboot("gpu01");
       assertThat(hosts.on("gpu03", "cat '/mnt/a b/kept'").out()).isEqualTo("hello\n");
+    }
+  }
+
+  /** Each command reaches its own host first, so each finds the other's host locked. */
+  @Test
+  void hostsThatAreDrainedAtOnceMayRebootAtOnceButTheLastOneMayNot() throws Exception {
+    try (SshHosts hosts = new SshHosts(3)) {
+      hosts
+          .on("login", "regionfs up /mnt/r --hosts 'gpu[01-03]' --memory 32M; mkdir bin")
+          .succeeded();
+      Files.writeString(
+          hosts.shared.resolve("bin/ssh"),
+          "#!/bin/sh\ncase $* in *$(hostname)*) ;; *) sleep 2 ;; esac\nexec /usr/bin/ssh \"$@\"\n");
+      hosts.on("gpu01", "chmod +x bin/ssh; echo hello >/mnt/r/f").succeeded();
+      ExecutorService shells = DaemonThreads.pool("drain");
+      List<Future<Shell.Result>> drains =
+          Stream.of("gpu01", "gpu02")
+              .map(
+                  host ->
+                      shells.submit(
+                          () ->
+                              hosts.on(host, "PATH=$PWD/bin:$PATH regionfs umount --drain /mnt/r")))
+              .toList();
+      for (Future<Shell.Result> drain : drains) {
+        drain.get().succeeded();
+      }
+      hosts.reboot("gpu01");
+      hosts.reboot("gpu02");
+      assertThat(hosts.on("gpu03", "cat /mnt/r/f; rm /mnt/r/f").out()).isEqualTo("hello\n");
+      assertThat(hosts.on("gpu03", "! regionfs drain gpu03").succeeded().err())
+          .contains("No other host is up and not drained");
     }
   }
 

@@ -1,10 +1,13 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.Program;
 import io.regionfs.cli.up.agent.Agent;
 import io.regionfs.cli.up.agent.ClusterPlan;
 import io.regionfs.cli.up.agent.WorkDirectory;
+import io.regionfs.cli.up.agent.WorkLock;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.IOException;
@@ -17,52 +20,60 @@ import picocli.CommandLine.Model.CommandSpec;
 
 /**
  * What {@code drain} and {@code umount} do about the metadata replicas of a cluster of {@code up}.
+ *
+ * <p>A drain succeeds only if its host may reboot together with all other drained hosts. So the
+ * host must have no replica, and get none: the host is marked as drained first, and the plan is
+ * then read under the lock that every {@link ReplicaMover} holds.
  */
 public final class Maintenance {
   private final Reporter reporter;
 
-  /** Whether the plan is a note, which misses the changes that were made from other hosts. */
-  private final boolean noted;
+  /** Null: the plan is a note, which misses the changes that were made from other hosts. */
+  private final RunningMounts.@Nullable Entry member;
 
   private ClusterPlan plan;
-  private @Nullable ReplicaMover mover;
 
-  Maintenance(ClusterPlan plan, boolean noted, CommandSpec command) {
+  /** Whether the plan is known to tell if the drained host has a replica. */
+  private boolean confirmed;
+
+  Maintenance(ClusterPlan plan, RunningMounts.@Nullable Entry member, CommandSpec command) {
     this.plan = plan;
-    this.noted = noted;
+    this.member = member;
     this.reporter = new Reporter(command);
   }
 
   /** Empty if {@code up} has not started this node. */
   public static Optional<Maintenance> of(RunningMounts.Entry node, CommandSpec command) {
     return UpDeployment.planOf(node.stateDirectory())
-        .map(plan -> new Maintenance(plan, false, command));
+        .map(plan -> new Maintenance(plan, node, command));
   }
 
   /**
    * Moves the replica off a host whose files have been drained, and says how the host returns.
    *
    * @param emptied whether all of its files have moved
-   * @throws CommandException if the move fails, and a reboot of the host may lose the files
+   * @throws CommandException if a reboot of the host may lose the files
    */
   public void afterDrain(String name, boolean emptied) throws InterruptedException {
-    if (System.getenv(Agent.FILES_ONLY) != null) {
+    String filesOnly = System.getenv(Agent.FILES_ONLY);
+    if (!canMove() && !Agent.LEAVING.equals(filesOnly)) {
+      checkFixedReplica(name);
+    }
+    if (!canMove() || filesOnly != null) {
       return;
     }
-    String failure = noted || replicaOf(name).isPresent() ? move(List.of(name)) : "";
-    String host = plan.hostNamed(name).orElse(null);
-    if (host == null) {
-      return;
-    }
+    awaitOtherCommands();
+    String failure = member == null || replicaOf(name).isPresent() ? move(List.of(name)) : "";
     if (replicaOf(name).isPresent()) {
-      reportStaying(host, failure);
-    } else if (!failure.isEmpty() && mover == null) {
+      throw staying(name, failure);
+    } else if (!failure.isEmpty() && !confirmed) {
       throw new CommandException(
           "cannot tell whether " + name + " runs a metadata replica: " + failure);
     } else if (!failure.isEmpty()) {
       reporter.say("the other metadata replicas stay as they are: " + failure);
     }
-    if (emptied && canMove() && replicaOf(name).isEmpty()) {
+    String host = plan.hostNamed(name).orElse(null);
+    if (emptied && host != null) {
       // After a reboot, the host and the note may both have forgotten the cluster.
       List<String> hosts = List.of(host, plan.replicas().get(0).host());
       reporter.say(
@@ -71,31 +82,81 @@ public final class Maintenance {
     }
   }
 
-  private void reportStaying(String host, String failure) {
-    String name = ClusterPlan.nameOf(host);
-    if (failure.isEmpty()) {
-      reporter.say(
-          risk(name)
-              + (canMove()
-                  ? ". No other host is up and not drained"
-                  : ". It cannot move in a cluster of 'run' or of a Slurm job"));
+  /** A command that has not seen the drain may be giving the host a replica. */
+  private void awaitOtherCommands() throws InterruptedException {
+    if (member == null || !canMove()) {
       return;
     }
+    WorkDirectory work = WorkDirectory.ofNode(member.stateDirectory()).orElseThrow(this::ended);
+    try (WorkLock lock = new WorkLock(work)) {
+      if (!lock.tryLock(Survey.BRIEF)) {
+        reporter.say("still waiting: " + lock.refusal());
+        if (!lock.tryLock(WorkLock.PATIENCE)) {
+          throw new CommandException(lock.refusal());
+        }
+      }
+      if (work.plan().isEmpty()) {
+        work.delete(); // the lock has made it again
+      }
+      plan = work.plan().orElseThrow(this::ended);
+    } catch (IOException e) {
+      throw new CommandException(Directories.explain(e), e);
+    }
+  }
+
+  private CommandException ended() {
+    return new CommandException(plan.mountPoint() + " has been taken down meanwhile");
+  }
+
+  /** Other replicas that are a majority do not suffice: a later drain may remove one of them. */
+  private CommandException staying(String name, String failure) {
+    String again = Program.command("drain", name, plan.mountPoint());
+    if (failure.isEmpty()) {
+      return new CommandException(
+          risk(name) + ". No other host is up and not drained: bring one back, and run: " + again);
+    }
     reporter.say("the metadata replica has not moved: " + failure);
-    String text =
-        risk(name)
-            + ". Fix that, or go to the host of 'up', and run: "
-            + Program.command("drain", name, plan.mountPoint());
-    if (mover == null || !mover.survivesWithout(host)) {
-      throw new CommandException(text);
+    return new CommandException(
+        risk(name) + ". Fix that, or go to the host of 'up', and run: " + again);
+  }
+
+  /**
+   * Replicas that never move need a majority on hosts that are not drained. A member checks that.
+   */
+  private void checkFixedReplica(String name) {
+    if (member == null || replicaOf(name).isEmpty()) {
+      return;
+    }
+    NodeStatus status = member.control().ask(ControlCommand.STATUS);
+    long staying =
+        status.nodes().stream()
+            .filter(
+                host ->
+                    host.alive()
+                        && !host.drained()
+                        && !host.fabric().isEmpty()
+                        && !host.name().equals(name))
+            .flatMap(host -> replicaOf(host.name()).stream())
+            .filter(
+                replica ->
+                    status.metadata().replicas().stream()
+                        .anyMatch(one -> one.id() == replica.id() && one.reachable()))
+            .count();
+    String text = risk(name) + ". It cannot move in a cluster of 'run' or of a Slurm job";
+    if (2 * staying <= plan.replicas().size()) {
+      throw new CommandException(
+          text + ", so do not reboot this host. A plain 'regionfs umount' leaves it running");
     }
     reporter.say(text);
   }
 
   /** Starts the replicas again that the cluster has lacked while the host was drained. */
   public void afterUndo() throws InterruptedException {
-    if (System.getenv(Agent.FILES_ONLY) == null
-        && (noted || plan.replicas().size() != plan.history().wantedReplicas())) {
+    if (System.getenv(Agent.FILES_ONLY) != null) {
+      return;
+    }
+    awaitOtherCommands();
+    if (member == null || plan.replicas().size() != plan.history().wantedReplicas()) {
       String failure = move(List.of());
       if (!failure.isEmpty()) {
         reporter.say("the metadata replicas stay as they are: " + failure);
@@ -162,11 +223,12 @@ public final class Maintenance {
               .collect(Collectors.toSet());
       ReplicaMover started =
           new ReplicaMover(new ReplicaAgents(agents, members, survey.unreachable()), plan, hosts);
-      mover = started;
+
       try {
         started.run();
       } finally {
         plan = started.plan();
+        confirmed = started.knowsVoters() || (!hosts.isEmpty() && members.containsAll(hosts));
         updateNote();
       }
       return "";

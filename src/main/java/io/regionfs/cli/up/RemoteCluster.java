@@ -64,7 +64,7 @@ public final class RemoteCluster {
   }
 
   public Maintenance maintenance(CommandSpec command) {
-    return new Maintenance(plan, true, command);
+    return new Maintenance(plan, null, command);
   }
 
   public String mountPoint() {

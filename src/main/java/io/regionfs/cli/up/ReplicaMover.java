@@ -66,10 +66,9 @@ final class ReplicaMover {
     return plan;
   }
 
-  /** Whether a majority of the voters was last seen to answer on other hosts than this one. */
-  boolean survivesWithout(String host) {
-    return 2 * voters().filter(voter -> !voter.host().equals(host) && answers(voter)).count()
-        > service.voters().size();
+  /** Whether the service has confirmed that the plan lists all voters. */
+  boolean knowsVoters() {
+    return !service.voters().isEmpty() && voters().count() == service.voters().size();
   }
 
   /**

@@ -3,7 +3,9 @@ package io.regionfs.cli.up;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.up.agent.AgentCall;
 import io.regionfs.cli.up.agent.ClusterPlan;
+import io.regionfs.cli.up.agent.WorkLock;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -20,21 +22,73 @@ import java.util.stream.Stream;
  * @param unreachable the hosts without an agent, with the reasons
  */
 record Survey(Map<String, AgentCall.Found> found, Map<String, String> unreachable) {
+  private static final String WAITING = "letting another command finish";
 
-  /** Asks these hosts, and all members of the clusters that they name. */
+  /** The wait for a host that no lasting cluster has: {@code run} holds its hosts until it ends. */
+  static final Duration BRIEF = Duration.ofSeconds(10);
+
+  /**
+   * Asks these hosts, and all members of the clusters that they name. Waits for other commands on
+   * them, so the result holds until the agents end.
+   */
   static Survey of(Agents agents, Collection<String> hosts)
       throws IOException, InterruptedException {
     Survey survey = new Survey(new LinkedHashMap<>(), new LinkedHashMap<>());
     Set<String> next = new LinkedHashSet<>(hosts);
     while (!next.isEmpty()) {
-      Agents.Results<AgentCall.Found> results = agents.open(next);
-      survey.found.putAll(results.replies());
-      survey.unreachable.putAll(results.failures());
+      survey.add(agents.open(next));
+      survey.awaitTurn(agents);
       survey.plans(survey.found.keySet()).forEach(plan -> next.addAll(plan.hosts()));
       next.removeAll(survey.found.keySet());
       next.removeAll(survey.unreachable.keySet());
     }
     return survey;
+  }
+
+  private void add(Agents.Results<AgentCall.Found> results) {
+    found.putAll(results.replies());
+    found.keySet().removeAll(results.failures().keySet());
+    unreachable.putAll(results.failures());
+  }
+
+  /**
+   * While a command waits for a host, it holds only hosts with smaller names. So one of several
+   * commands gets them all.
+   */
+  private void awaitTurn(Agents agents) throws InterruptedException {
+    for (Optional<String> busy = firstBusy(); busy.isPresent(); busy = firstBusy()) {
+      String awaited = busy.get();
+      List<String> later =
+          found.keySet().stream().filter(host -> host.compareTo(awaited) > 0).toList();
+      var unused = agents.each(WAITING, later, AgentCall.UNLOCK, host -> Agents.NOTHING);
+      awaitHost(agents, awaited);
+      add(agents.each(WAITING, later, AgentCall.LOCK, host -> Agents.NOTHING));
+    }
+  }
+
+  private Optional<String> firstBusy() {
+    return found.entrySet().stream()
+        .filter(host -> !host.getValue().busy().isEmpty())
+        .map(Map.Entry::getKey)
+        .min(Comparator.naturalOrder());
+  }
+
+  private void awaitHost(Agents agents, String host) throws InterruptedException {
+    String holder = "";
+    Duration waited = Duration.ZERO;
+    for (var now = found.get(host); now != null && !now.busy().isEmpty(); now = found.get(host)) {
+      waited = (now.busy().equals(holder) ? waited : Duration.ZERO).plus(AgentCall.Found.LOCK_WAIT);
+      holder = now.busy();
+      if (waited.compareTo(BRIEF) >= 0 && plans(List.of(host)).allMatch(ClusterPlan::provisional)) {
+        add(new Agents.Results<>(Map.of(), Map.of(host, holder)));
+        return;
+      } else if (waited.equals(BRIEF)) {
+        agents.reporter().say(Map.of(host, "still waiting: " + holder));
+      } else if (waited.compareTo(WorkLock.PATIENCE) >= 0) {
+        agents.check(Map.of(host, holder));
+      }
+      add(agents.each(WAITING, List.of(host), AgentCall.LOCK, one -> Agents.NOTHING));
+    }
   }
 
   private Stream<ClusterPlan> plans(Collection<String> hosts) {

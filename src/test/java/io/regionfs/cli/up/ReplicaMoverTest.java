@@ -9,6 +9,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ReplicaMoverTest {
   private static ReplicaMover mover(FakeReplicaHosts hosts) {
@@ -79,14 +80,14 @@ class ReplicaMoverTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"1, false", "3, true"})
-  void nothingMovesWhileALivingHostCannotBeTold(int replicas, boolean survives) {
+  @ValueSource(ints = {1, 3})
+  void nothingMovesWhileALivingHostCannotBeTold(int replicas) {
     FakeReplicaHosts hosts = new FakeReplicaHosts(4, replicas, 0);
     hosts.drained.add("h1");
     hosts.withoutSsh.add("h3");
     ReplicaMover mover = mover(hosts);
     assertThatThrownBy(mover::run).hasMessage("h3: no ssh");
     assertThat(hosts.newestPlan().history().revision()).isZero();
-    assertThat(mover.survivesWithout("h1")).isEqualTo(survives);
+    assertThat(mover.plan().replicaOn("h1")).isPresent();
   }
 }

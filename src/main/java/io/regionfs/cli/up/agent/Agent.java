@@ -34,6 +34,9 @@ public final class Agent {
   /** The processes of the command of 'run' have their cluster's id in this variable. */
   public static final String RUN_ID = "REGIONFS_RUN_ID";
 
+  /** Its value for a host that leaves in any case. */
+  public static final String LEAVING = "leaving";
+
   private static final AgentCall.Empty DONE = new AgentCall.Empty();
   private static final long TICK_MILLIS = 500;
 
@@ -91,6 +94,8 @@ public final class Agent {
           share = new HostShare(work, self, commands);
           return share().find();
         });
+    perform(AgentCall.UNLOCK, none -> share().unlock());
+    answer(AgentCall.LOCK, none -> share().find());
     answer(AgentCall.EXAMINE, none -> share().examine());
     answer(AgentCall.LISTEN, ports::listen);
     perform(AgentCall.REACH, ports::reach);

@@ -24,6 +24,14 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Open, Found> OPEN =
       new AgentCall<>("open", Open.class, Found.class, SHORT);
 
+  /** Leaves the work directory to another command. */
+  public static final AgentCall<Empty, Empty> UNLOCK =
+      new AgentCall<>("unlock", Empty.class, Empty.class, SHORT);
+
+  /** As {@link #OPEN}, for a host that was busy or unlocked. */
+  public static final AgentCall<Empty, Found> LOCK =
+      new AgentCall<>("lock", Empty.class, Found.class, SHORT);
+
   /** Fails with the cause and the cure if the host cannot mount. */
   public static final AgentCall<Empty, Examined> EXAMINE =
       new AgentCall<>("examine", Empty.class, Examined.class, SHORT);
@@ -224,9 +232,14 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * @param hasReplica whether it has the state of a metadata replica
    * @param runs whether all of its processes run
    * @param mounted whether any RegionFS is mounted there
+   * @param busy why the agent has not got the work directory, or empty. The plan may then be
+   *     changing, and the rest is unknown
    */
   public record Found(
-      @Nullable ClusterPlan plan, boolean hasReplica, boolean runs, boolean mounted) {}
+      @Nullable ClusterPlan plan, boolean hasReplica, boolean runs, boolean mounted, String busy) {
+    /** After this time an agent answers that its host is busy. */
+    public static final Duration LOCK_WAIT = Duration.ofSeconds(1);
+  }
 
   /**
    * A host that can mount.

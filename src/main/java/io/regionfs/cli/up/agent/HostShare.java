@@ -8,12 +8,9 @@ import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
 import java.io.File;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -44,7 +41,7 @@ final class HostShare {
   private final WorkDirectory work;
   private final AgentCall.Open self;
   private final HostProcesses processes;
-  private final FileChannel lock;
+  private final WorkLock lock;
 
   @GuardedBy("this")
   private boolean rollsBack;
@@ -58,46 +55,31 @@ final class HostShare {
   /** Whether processes are being started. */
   private volatile boolean starts;
 
-  /** Takes the directory, which is released by {@link #end} or with the process. */
-  HostShare(WorkDirectory work, AgentCall.Open self, Agent.Commands commands)
-      throws IOException, InterruptedException {
+  HostShare(WorkDirectory work, AgentCall.Open self, Agent.Commands commands) {
     this.work = work;
     this.self = self;
     this.processes = new HostProcesses(work, self, commands);
-    this.lock = lock(work);
+    this.lock = new WorkLock(work);
   }
 
-  private static FileChannel lock(WorkDirectory work) throws IOException, InterruptedException {
-    long end = System.nanoTime() + LOCK_WAIT.toNanos();
-    String pid = Long.toString(ProcessHandle.current().pid());
-    while (true) {
-      work.make();
-      FileChannel channel =
-          FileChannel.open(work.lock(), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-      // The last holder may have deleted the file.
-      if (channel.tryLock() != null && Files.exists(work.lock())) {
-        channel.truncate(0).write(StandardCharsets.UTF_8.encode(pid));
-        return channel;
-      }
-      channel.close();
-      if (System.nanoTime() - end > 0) {
-        throw new CommandException(
-            "another 'regionfs up', 'down' or 'run' is using this mount point: wait for it, or end"
-                + " it (here it is process "
-                + Files.readString(work.lock())
-                + ")");
-      }
-      TimeUnit.MILLISECONDS.sleep(50);
-    }
+  void unlock() throws IOException {
+    lock.close();
   }
 
   Path mountPoint() {
     return processes.mountPoint();
   }
 
-  /** First removes a cluster that should have ended, but whose agent was killed. */
+  /**
+   * Takes the directory until {@link #end}. Removes a cluster that should have ended, but whose
+   * agent was killed.
+   */
   AgentCall.Found find() throws IOException, InterruptedException {
+    boolean locked = lock.tryLock(AgentCall.Found.LOCK_WAIT);
     ClusterPlan plan = work.plan().orElse(null);
+    if (!locked) {
+      return new AgentCall.Found(plan, false, false, false, lock.refusal());
+    }
     if (plan != null) {
       boolean ofOtherJob =
           !plan.job().isEmpty()
@@ -108,7 +90,7 @@ final class HostShare {
       }
     }
     return new AgentCall.Found(
-        plan, work.hasReplica(), processes.allRun(), MountTable.now().isRegionFs(mountPoint()));
+        plan, work.hasReplica(), processes.allRun(), MountTable.now().isRegionFs(mountPoint()), "");
   }
 
   AgentCall.Examined examine() throws IOException {
@@ -252,6 +234,7 @@ final class HostShare {
 
   /** Does what the table says. A guard calls it again when it gets a signal. */
   synchronized void end(boolean bySignal) throws IOException, InterruptedException {
+    boolean first = !ends;
     ends = true;
     boolean jobEnds = bySignal && isGuard();
     try {
@@ -262,7 +245,7 @@ final class HostShare {
         abortStart();
         remove();
       }
-      if ((lock.isOpen() || jobEnds) && !work.hasPlan()) {
+      if ((jobEnds || (first && lock.tryLock())) && !work.hasPlan()) {
         work.delete();
       }
       if (frozen && processes.nodeRuns()) {
@@ -326,7 +309,7 @@ final class HostShare {
             .redirectInput(new File("/dev/null"))
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .redirectError(ProcessBuilder.Redirect.DISCARD);
-    command.environment().put(Agent.FILES_ONLY, "1");
+    command.environment().put(Agent.FILES_ONLY, Agent.LEAVING);
     Process drain = command.start();
     try {
       return drain.waitFor(DRAIN.toSeconds(), TimeUnit.SECONDS) && drain.exitValue() == 0;
