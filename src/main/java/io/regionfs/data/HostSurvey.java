@@ -12,6 +12,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -32,6 +33,7 @@ public final class HostSurvey {
   private static final int AVOIDED_WAITS = 5;
 
   private static final Duration PAUSE = Duration.ofMillis(100);
+  private static final Duration STAYS_FULL = Duration.ofSeconds(5);
   private static final Duration WORTH_A_WARNING = Duration.ofSeconds(5);
   private static final Comparator<ClusterNode> EMPTIEST_FIRST =
       Comparator.comparingLong(ClusterNode::freeBytes).reversed();
@@ -40,6 +42,7 @@ public final class HostSurvey {
   private final Metadata metadata;
   private final Regions regions;
   private final Map<NodeId, Long> avoidedUntil = new ConcurrentHashMap<>();
+  private final Map<NodeId, Long> fullUntil = new ConcurrentHashMap<>();
 
   /**
    * @param hosts those that have answered, with their present figures, the emptiest first
@@ -54,6 +57,10 @@ public final class HostSurvey {
           .limit(most)
           .map(ClusterNode::id)
           .toList();
+    }
+
+    private List<ClusterNode> full(Predicate<ClusterNode> fits) {
+      return hosts.stream().filter(fits.negate().and(ClusterNode::mayTakeFiles)).toList();
     }
   }
 
@@ -82,16 +89,65 @@ public final class HostSurvey {
    * @throws FsException ETIMEDOUT after {@link Regions#timeout}
    */
   public List<NodeId> find(int count, Predicate<ClusterNode> allowed, Predicate<ClusterNode> fits) {
+    return find(count, allowed, fits, (answers, full) -> askAllAfterRemovals(allowed));
+  }
+
+  /**
+   * As {@link #find}, for a new file that can do with fewer hosts. A host may stay full for hours.
+   * So all hosts finish their removals only once in five seconds for it; otherwise only the caller
+   * and the full hosts do.
+   */
+  public List<NodeId> findWished(int count, Predicate<ClusterNode> allowed, NodeId self) {
+    Predicate<ClusterNode> fits = host -> host.hasRoomFor(0);
+    List<NodeId> found =
+        find(
+            count,
+            allowed,
+            fits,
+            (answers, full) -> {
+              long now = environment.nanos();
+              if (full.stream()
+                  .anyMatch(host -> fullUntil.getOrDefault(host.id(), now) - now <= 0)) {
+                Answers all = askAllAfterRemovals(allowed);
+                all.full(fits)
+                    .forEach(host -> fullUntil.put(host.id(), now + STAYS_FULL.toNanos()));
+                return all;
+              }
+              Answers unused =
+                  ask(
+                      metadata.recentNodes().stream()
+                          .filter(host -> host.id().equals(self) && host.isLender())
+                          .toList(),
+                      this::isAvoided,
+                      true);
+              boolean freed = !ask(full, this::isAvoided, true).best(1, fits).isEmpty();
+              return freed ? askAll(allowed, false) : answers;
+            });
+    found.forEach(fullUntil::remove);
+    return found;
+  }
+
+  private Answers askAllAfterRemovals(Predicate<ClusterNode> allowed) {
+    awaitRemovals();
+    return askAll(allowed, false);
+  }
+
+  /**
+   * @param afterRemovals gets the answers and the full hosts among them, and returns newer answers
+   */
+  private List<NodeId> find(
+      int count,
+      Predicate<ClusterNode> allowed,
+      Predicate<ClusterNode> fits,
+      BiFunction<Answers, List<ClusterNode>, Answers> afterRemovals) {
     long start = environment.nanos();
     Predicate<Answers> enough = now -> now.best(count, fits).size() == count;
     Answers answers = ask(hints().stream().filter(allowed).limit(count).toList());
-    if (!enough.test(answers) && !allFit(answers, lenders(allowed), fits)) {
+    if (!enough.test(answers) && !haveAllAnswered(answers, lenders(allowed))) {
       answers = askAll(allowed, false);
     }
-    if (!enough.test(answers)
-        && answers.hosts.stream().anyMatch(host -> host.mayTakeFiles() && !fits.test(host))) {
-      awaitRemovals();
-      answers = askAll(allowed, false);
+    if (!enough.test(answers) && !answers.full(fits).isEmpty()) {
+      answers = afterRemovals.apply(answers, answers.full(fits));
     }
     boolean warned = false;
     while (!enough.test(answers) && !answers.silent.isEmpty()) {
@@ -111,11 +167,10 @@ public final class HostSurvey {
     return answers.best(count, fits);
   }
 
-  /** Whether the cluster just has too few hosts, so that further calls cannot find more. */
-  private static boolean allFit(
-      Answers answers, List<ClusterNode> all, Predicate<ClusterNode> fits) {
-    List<NodeId> found = answers.best(all.size(), fits);
-    return all.stream().allMatch(host -> found.contains(host.id()));
+  /** Drained hosts do not count: the service refuses files for them. */
+  private static boolean haveAllAnswered(Answers answers, List<ClusterNode> all) {
+    List<NodeId> found = answers.best(all.size(), any -> true);
+    return all.stream().allMatch(host -> host.drained() || found.contains(host.id()));
   }
 
   /** Asks these hosts once, at the same time. */

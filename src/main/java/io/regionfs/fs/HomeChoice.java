@@ -69,14 +69,13 @@ final class HomeChoice {
         .anyMatch(node -> node.id().equals(self) && node.name().equals(name))) {
       return here();
     }
-    List<NodeId> found =
-        survey.find(1, node -> node.name().equals(name), node -> node.hasRoomFor(0));
+    List<NodeId> found = survey.findWished(1, node -> node.name().equals(name), self);
     return found.isEmpty() ? here() : found.get(0);
   }
 
   /** Other hosts than a file's home, the emptiest first. */
   List<NodeId> others(NodeId home, int most) {
-    return survey.find(most, node -> !node.id().equals(home), node -> node.hasRoomFor(0));
+    return survey.findWished(most, node -> !node.id().equals(home), self);
   }
 
   private NodeId emptiest() {

@@ -10,12 +10,14 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.HostLoad;
+import io.regionfs.threads.ManualEnvironment;
 import io.regionfs.threads.SystemEnvironment;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
@@ -162,6 +164,26 @@ class HomeChoiceTest {
     regions.loads = listed -> listed.with(HostLoad.newBuilder().setCapacityBytes(1000).build());
     assertThat(choice.choose("node2")).isEqualTo(SELF);
     assertThat(choice.others(SELF, 1)).isEmpty();
+  }
+
+  @Test
+  void aHostThatStaysFullCostsTheOthersNoFurtherCallAndIsUsedAsSoonAsItHasRoom() {
+    HomeChoice timeless = new HomeChoice(new ManualEnvironment(), metadata(), regions, SELF);
+    host(SELF, 1000, 0);
+    host(TWO, 1000, 0);
+    host(THREE, 1000, 1000);
+    assertThat(timeless.others(SELF, 2)).containsExactly(TWO);
+    List<NodeId> asked = new CopyOnWriteArrayList<>();
+    regions.loads =
+        listed -> {
+          asked.add(listed.id());
+          return listed;
+        };
+    assertThat(timeless.others(SELF, 2)).containsExactly(TWO);
+    assertThat(timeless.choose("node3")).isEqualTo(SELF);
+    assertThat(asked).containsOnlyOnce(TWO);
+    regions.loads = listed -> listed.with(HostLoad.newBuilder().setCapacityBytes(1000).build());
+    assertThat(timeless.others(SELF, 2)).containsExactlyInAnyOrder(TWO, THREE);
   }
 
   @Test
