@@ -1,6 +1,7 @@
 package io.regionfs.meta;
 
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.HostLoad;
 import io.regionfs.threads.Environment;
 import java.util.List;
 import java.util.Map;
@@ -101,7 +102,21 @@ final class KnownNodes {
         || environment.nanos() - known.heardNanos > Metadata.RECENT_NODES.toNanos();
   }
 
-  private Listing heard(List<ClusterNode> nodes, long version) {
+  /** Without figures from a new leader, files would get other keepers, and journals no backup. */
+  private ClusterNode withLastLoad(ClusterNode node) {
+    Listing known = listing;
+    ClusterNode last = known == null ? null : known.nodes.get(node.id());
+    return node.isLoadKnown() || !node.alive() || last == null || last.drained()
+        ? node
+        : node.with(
+            HostLoad.newBuilder()
+                .setCapacityBytes(last.capacityBytes())
+                .setUsedBytes(last.usedBytes())
+                .build());
+  }
+
+  private Listing heard(List<ClusterNode> listed, long version) {
+    List<ClusterNode> nodes = listed.stream().map(this::withLastLoad).toList();
     Map<NodeId, ClusterNode> byId =
         nodes.stream().collect(Collectors.toUnmodifiableMap(ClusterNode::id, Function.identity()));
     List<ClusterNode> living = nodes.stream().filter(ClusterNode::alive).toList();

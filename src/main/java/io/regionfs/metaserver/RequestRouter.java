@@ -111,7 +111,8 @@ final class RequestRouter {
             .timeBarrier(now.proposals.barrier(), environment.nanos())
             .thenCompose(passed -> now.allowances.before(request.getQuery()));
     return switch (request.getQuery().getQueryCase()) {
-      case SPACE -> barrier.thenApply(passed -> now.members.space(request.getQuery().getSpaceAt()));
+      case SPACE ->
+          barrier.thenCompose(passed -> now.members.space(request.getQuery().getSpaceAt()));
       case NODES -> barrier.thenApply(passed -> now.members.list());
       case DEAD_INODES ->
           barrier.thenApply(passed -> now.members.dead(request.getQuery().getDeadInodes()));

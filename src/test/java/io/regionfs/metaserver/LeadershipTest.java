@@ -5,13 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.metaserver.log.LogFullException;
 import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
+import io.regionfs.metaserver.members.Leases;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.Membership;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Renew;
 import io.regionfs.proto.Reply;
@@ -22,6 +25,8 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a service says and keeps as its replica begins and ceases to lead. */
 class LeadershipTest extends ServiceFixture<ElectedLog> {
@@ -72,6 +77,44 @@ class LeadershipTest extends ServiceFixture<ElectedLog> {
     assertThat(call(creation("a")).getErrno()).isZero();
     log.elect(false, 5, OTHER);
     assertAskAgain(call(creation("b")), 5, OTHER);
+  }
+
+  private void report(int node) {
+    done(
+        send(
+            numbered()
+                .setMembership(
+                    Membership.newBuilder()
+                        .setRenew(Renew.newBuilder().setNode(node).setCapacityBytes(100)))));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aNewLeaderTellsTheSpaceWhenAllHostsHaveReportedOrStaySilent(boolean allReport) {
+    log.elect(true, 1, "here");
+    for (int key = 1; key <= 2; key++) {
+      AddNode.Builder host =
+          AddNode.newBuilder()
+              .setName("h" + key)
+              .setKey(key)
+              .setRpcAddress("10.0.0.1:" + key)
+              .setDataAddress("10.0.0.2:" + key);
+      done(send(numbered().setMembership(Membership.newBuilder().setJoin(host))));
+    }
+    log.elect(false, 2, OTHER);
+    log.elect(true, 3, "here");
+    List<Reply> space =
+        send(
+            Request.newBuilder()
+                .setQuery(Query.newBuilder().setSpace(Ping.getDefaultInstance()).setSpaceAt(ROOT)));
+    report(1);
+    assertThat(space).isEmpty();
+    if (allReport) {
+      report(2);
+    } else {
+      time.pass(Leases.FIRST_REPORTS);
+    }
+    assertThat(done(space).getSpace().getCapacityBytes()).isEqualTo(allReport ? 200 : 100);
   }
 
   @Test

@@ -64,6 +64,7 @@ public final class Evictions {
   private final Term term;
   private final EvictionIndex index = new EvictionIndex();
   private final HostRoom hosts;
+  private final Leases leases;
   private final Evictor evictor;
   private final AssumedOpens assumed;
   private final EvictionSweeper sweeper;
@@ -90,6 +91,7 @@ public final class Evictions {
    */
   public Evictions(Term term, Parts parts, @Nullable NodeCalls nodes) {
     this.term = term;
+    this.leases = parts.leases;
     this.hosts = new HostRoom(term, parts.leases);
     this.evictor = new Evictor(term, parts, index, nodes);
     this.assumed = new AssumedOpens(term, parts.leases, index);
@@ -216,7 +218,9 @@ public final class Evictions {
     MakeRoom ask = operation.getMakeRoom();
     long arrived = term.now();
     hosts.asked(ask);
-    return attempts(() -> atHost(ask, arrived), Room.getDefaultInstance())
+    return leases
+        .awaitLoads(Leases.FIRST_REPORTS)
+        .thenCompose(known -> attempts(() -> atHost(ask, arrived), Room.getDefaultInstance()))
         .thenApply(room -> Reply.newBuilder().setRoom(room).build());
   }
 

@@ -5,8 +5,11 @@ import io.regionfs.proto.Renew;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -18,11 +21,22 @@ public final class Leases {
   /** For so many leases after its own last sign of life, others wait for a restarting node. */
   private static final int LEASES_PER_RESTART = 6;
 
+  /**
+   * A host that runs has found a new leader within this time. It is shorter than a call's deadline.
+   */
+  public static final Duration FIRST_REPORTS = Duration.ofSeconds(4);
+
   private final Duration length;
   private final Term term;
   private final Map<Integer, Lease> byNode = new HashMap<>();
   private final LeaseAlarm alarm;
   private final IntConsumer expired;
+
+  /** The hosts that lend memory, and have reported their loads only to former leaders. */
+  private final Set<Integer> unreported = new HashSet<>();
+
+  private final CompletableFuture<Void> reported = new CompletableFuture<>();
+  private final long start;
 
   /**
    * Times are those of {@link Term#now}.
@@ -43,6 +57,7 @@ public final class Leases {
     this.length = length;
     this.term = term;
     this.expired = expired;
+    this.start = term.now();
     this.alarm = new LeaseAlarm(term, length, this::sweep);
   }
 
@@ -57,8 +72,30 @@ public final class Leases {
     alarm.watch(term.now());
   }
 
+  void expectLoadOf(int node) {
+    unreported.add(node);
+  }
+
+  /**
+   * Completes when a new leader has the loads of all hosts, or after this time, or {@link
+   * #FIRST_REPORTS} after its election.
+   */
+  public CompletableFuture<Void> awaitLoads(Duration most) {
+    long left = Math.min(most.toNanos(), start + FIRST_REPORTS.toNanos() - term.now());
+    return unreported.isEmpty() || left <= 0
+        ? Term.NOW
+        : term.pause(Duration.ofNanos(left)).runAfterEither(reported, () -> {});
+  }
+
+  private void stopExpecting(int node) {
+    if (unreported.remove(node) && unreported.isEmpty()) {
+      term.execute(() -> reported.complete(null));
+    }
+  }
+
   /** False if the node has no lease. */
   boolean renew(Renew renew) {
+    stopExpecting(renew.getNode());
     long now = term.now();
     return byNode.replace(renew.getNode(), new Lease(now, renew, now)) != null;
   }
@@ -89,6 +126,7 @@ public final class Leases {
 
   void end(int node) {
     byNode.remove(node);
+    stopExpecting(node);
   }
 
   /** The load that the node reported last; null if it has no lease. */
@@ -113,7 +151,7 @@ public final class Leases {
             .map(Map.Entry::getKey)
             .sorted()
             .toList();
-    over.forEach(byNode::remove);
+    over.forEach(this::end);
     byNode.values().stream().mapToLong(Lease::extended).min().ifPresent(alarm::watch);
     over.forEach(expired::accept);
   }

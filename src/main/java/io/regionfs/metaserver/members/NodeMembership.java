@@ -59,6 +59,9 @@ public final class NodeMembership {
   private static final int MAX_LIST_BYTES_WITH_DEAD = RpcTransport.MAX_MESSAGE_BYTES - 1024;
   private static final int ENVELOPE_BYTES = 4;
 
+  /** After much longer, {@code status} would call the service unreachable. */
+  private static final Duration STATUS_WAIT = Duration.ofMillis(1500);
+
   private final String configuredId;
   private final long term;
   private final Namespace names;
@@ -91,16 +94,14 @@ public final class NodeMembership {
     this.names = term.names();
     this.proposals = proposals;
     this.leases = leases;
-    for (int node : living()) {
-      leases.grant(node);
+    for (Nodes.Member member : names.nodes().all()) {
+      if (member.isLiving()) {
+        leases.grant(member.id());
+        if (!member.identity().getProgram() && !member.identity().getReadOnly()) {
+          leases.expectLoadOf(member.id());
+        }
+      }
     }
-  }
-
-  private List<Integer> living() {
-    return names.nodes().all().stream()
-        .filter(Nodes.Member::isLiving)
-        .map(member -> member.id())
-        .toList();
   }
 
   /**
@@ -314,7 +315,13 @@ public final class NodeMembership {
   /**
    * @param inode the space that its quota gives; 0: that of the cluster
    */
-  public Reply space(long inode) {
+  public CompletableFuture<Reply> space(long inode) {
+    return leases
+        .awaitLoads(inode == 0 ? STATUS_WAIT : Leases.FIRST_REPORTS)
+        .thenApply(known -> spaceNow(inode));
+  }
+
+  private Reply spaceNow(long inode) {
     SpaceReport.Builder space = SpaceReport.newBuilder();
     for (Renew load : leases.loads()) {
       space.setCapacityBytes(space.getCapacityBytes() + load.getCapacityBytes());
