@@ -112,6 +112,11 @@ final class ClusterFixture implements AutoCloseable {
         hosts, 1, List.of("--user", "--without", without, "--memory", memory));
   }
 
+  static ClusterFixture asUserWithReplicas(int hosts, int replicas)
+      throws IOException, InterruptedException {
+    return new ClusterFixture(hosts, replicas, List.of("--user", "--without", "after-6.8"));
+  }
+
   /** Hosts with several interfaces, and a secret. */
   static ClusterFixture withLinks(int hosts, int links, Object... mountOptions)
       throws IOException, InterruptedException {

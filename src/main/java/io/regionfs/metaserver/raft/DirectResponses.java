@@ -9,6 +9,7 @@ import com.alipay.remoting.rpc.protocol.RpcCommandCode;
 import com.alipay.remoting.rpc.protocol.RpcProtocol;
 import com.alipay.remoting.rpc.protocol.RpcProtocolV2;
 import com.alipay.remoting.rpc.protocol.RpcResponseProcessor;
+import io.regionfs.threads.DaemonThreads;
 import java.lang.invoke.MethodHandles;
 import java.util.concurrent.ExecutorService;
 
@@ -27,9 +28,9 @@ final class DirectResponses extends RpcResponseProcessor {
       throw new LinkageError("this Bolt registers its protocols in another way", e);
     }
     for (byte code : new byte[] {RpcProtocol.PROTOCOL_CODE, RpcProtocolV2.PROTOCOL_CODE}) {
-      ProtocolManager.getProtocol(ProtocolCode.fromBytes(code))
-          .getCommandHandler()
-          .registerProcessor(RpcCommandCode.RPC_RESPONSE, new DirectResponses());
+      var handler = ProtocolManager.getProtocol(ProtocolCode.fromBytes(code)).getCommandHandler();
+      handler.registerProcessor(RpcCommandCode.RPC_RESPONSE, new DirectResponses());
+      handler.registerDefaultExecutor(DaemonThreads.pool("raft-transport")); // see EngineThreads
     }
   }
 

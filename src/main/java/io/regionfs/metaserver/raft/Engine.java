@@ -80,6 +80,7 @@ final class Engine implements AutoCloseable {
       Consumer<Engine> opening)
       throws IOException {
     EngineLogging.restrain();
+    EngineThreads.prepare(options.group());
     RaftOptions engineOptions = engineOptions(options);
     Storage storage = Storage.open(options, engineOptions);
     PeerId self = PeerNames.self(options);
@@ -100,6 +101,7 @@ final class Engine implements AutoCloseable {
     try {
       boolean started = node.init(nodeOptions(options, engineOptions, storage, machine));
       engine.checkStarted(started, snapshots);
+      EngineThreads.startTimer(node);
       engine.moveIfAlone();
       return engine;
     } catch (IOException e) {
@@ -142,6 +144,7 @@ final class Engine implements AutoCloseable {
     node.setSnapshotIntervalSecs(0); // SnapshotSchedule takes them, because it also counts bytes
     node.setRpcInstallSnapshotTimeout((int) SNAPSHOT_COPY.toMillis());
     node.setEnableRpcChecksum(true);
+    node.setAppendEntriesExecutors(EngineThreads.senders());
     node.setTimerPoolSize(TIMER_THREADS);
     // Each timer that is not shared wakes a thousand times a second.
     node.setSharedElectionTimer(true);

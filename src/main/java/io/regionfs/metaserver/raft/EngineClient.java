@@ -61,7 +61,8 @@ final class EngineClient extends BoltRpcClient {
   public void invokeAsync(
       Endpoint peer, Object request, InvokeContext context, InvokeCallback callback, long millis)
       throws InterruptedException, RemotingException {
-    super.invokeAsync(address(peer), request, context, callback, millis);
+    super.invokeAsync(
+        address(peer), request, context, EngineThreads.inOurThreads(callback), millis);
   }
 
   private Endpoint address(Endpoint peer) throws RemotingException {

@@ -53,12 +53,13 @@ final class EngineServer implements AutoCloseable {
       Endpoint endpoint, ClusterSecret secret, @Nullable Encryption encryption) throws IOException {
     awaitFree(endpoint);
     ProtobufMsgFactory.load();
+    EngineThreads.startTimerOfCalls();
     RpcServer server = RpcFactoryHelper.rpcFactory().createRpcServer(endpoint);
     EngineRpcFactory.guard(server, endpoint, secret, encryption);
     AtomicBoolean closed = new AtomicBoolean();
     closeLateConnections(server, closed);
     ExecutorService threads = DaemonThreads.pool(THREADS, "raft-server");
-    AppendEntriesRequestProcessor appendEntries = new AppendEntriesRequestProcessor(threads);
+    AppendEntriesRequestProcessor appendEntries = EngineThreads.receiver(threads);
     server.registerConnectionClosedEventListener(appendEntries);
     server.registerProcessor(appendEntries);
     server.registerProcessor(new GetFileRequestProcessor(threads));

@@ -27,6 +27,7 @@ public final class RaftLog implements ReplicatedLog, ReplicaGroup {
     // The engine reads each chunk of a snapshot into a buffer that it enlarges, and copies, in
     // steps of this size. The default is 1 KiB. It reads the property once, with its first use.
     System.setProperty("jraft.byte_buf.size", Integer.toString(256 << 10));
+    EngineThreads.setSizes();
   }
 
   private final EngineSupervisor supervisor;
