@@ -38,26 +38,28 @@ final class HeapGrowth {
     return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
   }
 
-  /** Each young collection clears the reference. */
+  /** Each young collection clears the reference. What is used then is in the old generation. */
   private void watch() {
     ReferenceQueue<Object> cleared = new ReferenceQueue<>();
     try {
       while (true) {
         Reference<Object> young = new WeakReference<>(new Object(), cleared);
         try {
-          var unused = cleared.remove(LONGEST_WAIT_MILLIS);
+          if (cleared.remove(LONGEST_WAIT_MILLIS) != null) {
+            check();
+          }
         } finally {
           Reference.reachabilityFence(young);
         }
-        check();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
+  /** Allows as much garbage as Java 17 does with the launcher's MinHeapFreeRatio. */
   void check() {
-    if (usedBytes.getAsLong() > 2 * liveBytes + SLACK_BYTES) {
+    if (usedBytes.getAsLong() > liveBytes + Math.max(SLACK_BYTES, liveBytes * 2 / 3)) {
       collect.run();
       liveBytes = usedBytes.getAsLong();
     }

@@ -23,7 +23,7 @@ class HeapGrowthTest {
     for (int part = 0; part < 1000; part++) {
       heap += 8 * MIB;
       growth.check();
-      assertThat(heap).isLessThan(3 * live);
+      assertThat(heap).isLessThan(2 * live);
     }
   }
 
