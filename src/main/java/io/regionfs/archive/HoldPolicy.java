@@ -132,10 +132,7 @@ public final class HoldPolicy {
   /** Returns the size if the file may be kept on the heap, and else 0. */
   int reserveHeap(String name, long size) {
     boolean isKept =
-        changing.contains(name)
-            && !logs.contains(name)
-            && size <= MOST_FILE_BYTES
-            && heapBytes.tryAcquire((int) size);
+        changing.contains(name) && size <= MOST_FILE_BYTES && heapBytes.tryAcquire((int) size);
     return isKept ? (int) size : 0;
   }
 
