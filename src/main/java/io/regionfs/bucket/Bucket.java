@@ -1,7 +1,9 @@
 package io.regionfs.bucket;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.bucket.BucketException.Kind;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.FlightWindow;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -11,16 +13,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import software.amazon.awssdk.core.async.AsyncRequestBody;
 import software.amazon.awssdk.services.s3.model.EncodingType;
+import software.amazon.awssdk.services.s3.model.HeadObjectResponse;
 import software.amazon.awssdk.services.s3.model.ListMultipartUploadsRequest;
 import software.amazon.awssdk.services.s3.model.ListMultipartUploadsResponse;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.MultipartUpload;
+import software.amazon.awssdk.services.s3.model.PutObjectResponse;
 
 /**
  * The objects below a {@link BucketAddress}; all keys are relative to it. Calls block, and retry
@@ -28,17 +31,16 @@ import software.amazon.awssdk.services.s3.model.MultipartUpload;
  * java.io.InterruptedIOException}. Safe for use by many threads.
  */
 public final class Bucket implements Closeable {
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
-  private static final Duration STALLED_READ = Duration.ofSeconds(4);
-  private static final Duration STALLED_LISTING = Duration.ofSeconds(15);
+  private static final long SLOW_NANOS = Duration.ofSeconds(1).toNanos();
   private static final int PAGE_KEYS = 1000;
-  private static final int TRANSFER_THREADS = 32;
+  private static final int TRANSFER_THREADS = 64;
 
   private final BucketAddress address;
   private final Requests requests;
   private final ExecutorService transfers;
   private final PartBuffers buffers;
-  private final Duration patience;
+  private final RangesAhead ahead;
+  private final Patience patience;
 
   /**
    * @param next the token of the next page; null: this is the last
@@ -64,19 +66,24 @@ public final class Bucket implements Closeable {
     this.requests = new Requests(address, endpoint, keys);
     this.transfers = DaemonThreads.pool(TRANSFER_THREADS, "bucket-transfer");
     this.buffers = new PartBuffers();
-    this.patience = PATIENCE;
+    this.ahead =
+        new RangesAhead(
+            FlightWindow.ofHost(Runtime.getRuntime().availableProcessors(), System::nanoTime),
+            Runtime.getRuntime()::maxMemory);
+    this.patience = Patience.USUAL;
   }
 
-  private Bucket(Bucket shared, Duration patience) {
+  private Bucket(Bucket shared, Patience patience) {
     this.address = shared.address;
     this.requests = shared.requests;
     this.transfers = shared.transfers;
     this.buffers = shared.buffers;
+    this.ahead = shared.ahead;
     this.patience = patience;
   }
 
   /**
-   * Fails within seconds unless the bucket can be listed. Returns the endpoint with which it can.
+   * Fails soon unless the bucket can be listed. Returns the endpoint with which it can.
    *
    * @param anyRegion whether to follow a server that names another region
    */
@@ -84,7 +91,7 @@ public final class Bucket implements Closeable {
       BucketAddress address, Endpoint endpoint, AccessKeys.Source keys, boolean anyRegion)
       throws IOException {
     try (Bucket bucket = new Bucket(address, endpoint, keys)) {
-      var unused = bucket.withPatience(STALLED_READ).find("");
+      bucket.withPatience(Patience.PROBE).check();
       return endpoint;
     } catch (BucketException e) {
       String region =
@@ -95,7 +102,16 @@ public final class Bucket implements Closeable {
 
   /** A view that retries for so long instead of a minute. Closing either closes both. */
   public Bucket withPatience(Duration other) {
+    return withPatience(patience.retryingFor(other));
+  }
+
+  public Bucket withPatience(Patience other) {
     return new Bucket(this, other);
+  }
+
+  /** Whether the server has lately taken seconds for an answer. */
+  public boolean isSlow() {
+    return requests.usualSilenceNanos() > SLOW_NANOS;
   }
 
   public BucketAddress address() {
@@ -104,10 +120,7 @@ public final class Bucket implements Closeable {
 
   /** One page of the keys that begin with the prefix. */
   public Page list(String prefix, @Nullable String token) throws IOException {
-    return list(
-        prefix,
-        STALLED_LISTING,
-        listing(prefix).maxKeys(PAGE_KEYS).continuationToken(token).build());
+    return list(prefix, listing(prefix).maxKeys(PAGE_KEYS).continuationToken(token).build());
   }
 
   public void listAll(String prefix, Consumer<StoredObject> each) throws IOException {
@@ -119,11 +132,47 @@ public final class Bucket implements Closeable {
     } while (token != null);
   }
 
-  /** An object as a listing shows it. Also tells whether the bucket can be listed at all. */
+  /** Fails unless the bucket can be listed. */
+  public void check() throws IOException {
+    var unused = firstWith("");
+  }
+
+  /** An object as a listing shows it. */
   public Optional<StoredObject> find(String key) throws IOException {
-    return list(key, STALLED_READ, listing(key).delimiter("/").maxKeys(1).build()).objects.stream()
-        .filter(first -> first.key().equals(key))
-        .findAny();
+    return address.isDirectoryBucket()
+        ? head(key)
+        : firstWith(key).filter(first -> first.key().equals(key));
+  }
+
+  private Optional<StoredObject> firstWith(String prefix) throws IOException {
+    return list(prefix, listing(prefix).delimiter("/").maxKeys(1).build()).objects.stream()
+        .findFirst();
+  }
+
+  private Optional<StoredObject> head(String key) throws IOException {
+    try {
+      HeadObjectResponse found =
+          call(
+              key,
+              (client, watched) ->
+                  client.headObject(head -> head.bucket(address.bucket()).key(absolute(key))));
+      return Optional.ofNullable(found.contentLength())
+          .map(size -> StoredObject.of(key, size, found.eTag(), found.lastModified()));
+    } catch (BucketException e) {
+      if (e.kind() != Kind.MISSING) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  /** Asks for the object itself, because the listings of some stores lag. */
+  void requireStored(String key, long size) throws IOException {
+    if (head(key).filter(found -> found.size() == size).isEmpty()) {
+      throw new BucketException(
+          Kind.OTHER,
+          address.shown(key) + ": the server lacks it after its upload: see the server's log");
+    }
   }
 
   /** Keys are encoded, because XML cannot carry most control characters. */
@@ -134,16 +183,8 @@ public final class Bucket implements Closeable {
         .encodingType(EncodingType.URL);
   }
 
-  private Page list(String prefix, Duration stall, ListObjectsV2Request request)
-      throws IOException {
-    ListObjectsV2Response page =
-        requests.call(prefix, patience, stall, client -> client.listObjectsV2(request));
-    if (!isAnswerTo(request, page)) {
-      throw new BucketException(
-          Kind.OTHER,
-          address
-              + ": the answer is no valid listing: check that --endpoint-url names an S3 server with ListObjectsV2");
-    }
+  private Page list(String prefix, ListObjectsV2Request request) throws IOException {
+    ListObjectsV2Response page = call(prefix, new Listing(request));
     return new Page(
         page.contents().stream()
             .map(
@@ -152,21 +193,6 @@ public final class Bucket implements Closeable {
                         relative(one.key()), one.size(), one.eTag(), one.lastModified()))
             .toList(),
         page.isTruncated() ? page.nextContinuationToken() : null);
-  }
-
-  /** The SDK takes any XML for an empty listing, after which callers would remove files. */
-  private static boolean isAnswerTo(ListObjectsV2Request request, ListObjectsV2Response page) {
-    String next = page.nextContinuationToken();
-    boolean advances = next != null && !next.isEmpty() && !next.equals(request.continuationToken());
-    return page.isTruncated() != null
-        && (!page.isTruncated() || advances)
-        && page.contents().stream()
-            .allMatch(
-                one ->
-                    one.size() != null
-                        && one.size() >= 0
-                        && one.key() != null
-                        && one.key().startsWith(request.prefix()));
   }
 
   /**
@@ -178,45 +204,53 @@ public final class Bucket implements Closeable {
    */
   public StoredObject read(String key, @Nullable String etag, long offset, ByteBuffer into)
       throws IOException {
-    try (RangeRequest range = new RangeRequest(address, key, etag, offset, into)) {
-      return requests.call(key, patience, STALLED_READ, range);
+    try (RangeReader range = reader(key, etag, offset, offset + into.remaining())) {
+      return range.read(into);
     }
+  }
+
+  /** For a range that is larger than a buffer. Makes no request yet. The caller closes it. */
+  public RangeReader reader(String key, @Nullable String etag, long offset, long end) {
+    return new RangeReader(this, key, etag, offset, end);
   }
 
   /** Reads one version of an object, several ranges ahead. */
   public InputStream open(String key) throws IOException {
-    return new ObjectStream(this, key, transfers);
+    return new ObjectStream(this, key, transfers, ahead);
   }
 
   /** Writes the buffer's remaining bytes, and leaves its position. */
   public void put(String key, ByteBuffer bytes) throws IOException {
+    put(key, new Payload(address, bytes), null);
+  }
+
+  void put(String key, Payload payload, @Nullable String ifNoneMatch) throws IOException {
     var unused =
-        call(
+        write(
             key,
-            client ->
+            (client, watched) ->
                 client.putObject(
-                    put -> put.bucket(address.bucket()).key(absolute(key)), body(bytes)));
+                    put ->
+                        put.bucket(address.bucket())
+                            .key(absolute(key))
+                            .ifNoneMatch(ifNoneMatch)
+                            .contentMD5(payload.md5())
+                            .checksumCRC32(payload.crc32()),
+                    payload.beginAttempt()),
+            PutObjectResponse::eTag);
   }
 
   /** Returns false if the key exists. After a lost answer, equal bytes count as this call's own. */
   public boolean putIfAbsent(String key, ByteBuffer bytes) throws IOException {
-    AtomicInteger attempts = new AtomicInteger();
+    Payload payload = new Payload(address, bytes);
     try {
-      var unused =
-          call(
-              key,
-              client -> {
-                attempts.incrementAndGet();
-                return client.putObject(
-                    put -> put.bucket(address.bucket()).key(absolute(key)).ifNoneMatch("*"),
-                    body(bytes));
-              });
+      put(key, payload, "*");
       return true;
     } catch (BucketException e) {
       if (e.kind() != Kind.CHANGED) {
         throw e;
       }
-      return attempts.get() > 1 && has(key, bytes);
+      return payload.wasRepeated() && has(key, bytes);
     }
   }
 
@@ -234,17 +268,21 @@ public final class Bucket implements Closeable {
   /** The unfinished uploads. MinIO lists them only if the prefix is their whole key. */
   public List<Upload> uploads(String prefix) throws IOException {
     List<Upload> all = new ArrayList<>();
+    String wanted = absolute(prefix);
     ListMultipartUploadsRequest.Builder next =
         ListMultipartUploadsRequest.builder()
             .bucket(address.bucket())
-            .prefix(absolute(prefix))
+            .prefix(
+                address.isDirectoryBucket()
+                    ? wanted.substring(0, wanted.lastIndexOf('/') + 1)
+                    : wanted)
             .encodingType(EncodingType.URL);
     while (true) {
       ListMultipartUploadsRequest request = next.build();
       ListMultipartUploadsResponse page =
-          call(prefix, client -> client.listMultipartUploads(request));
+          call(prefix, (client, watched) -> client.listMultipartUploads(request));
       for (MultipartUpload one : page.uploads()) {
-        if (one.key().startsWith(request.prefix())) {
+        if (one.key().startsWith(wanted)) {
           all.add(new Upload(relative(one.key()), one.uploadId()));
         }
       }
@@ -257,38 +295,63 @@ public final class Bucket implements Closeable {
 
   /** The upload need not exist. */
   public void abort(Upload upload) throws IOException {
-    remove(
-        upload.key,
-        client ->
-            client.abortMultipartUpload(
-                abort ->
-                    abort.bucket(address.bucket()).key(absolute(upload.key)).uploadId(upload.id)));
+    var unused =
+        remove(
+            upload.key,
+            (client, watched) ->
+                client.abortMultipartUpload(
+                    abort ->
+                        abort
+                            .bucket(address.bucket())
+                            .key(absolute(upload.key))
+                            .uploadId(upload.id)));
   }
 
-  /** The object need not exist. */
-  public void delete(String key) throws IOException {
-    remove(
-        key,
-        client ->
-            client.deleteObject(delete -> delete.bucket(address.bucket()).key(absolute(key))));
+  /** The object need not exist. Returns whether the bucket keeps it as an old version. */
+  @CanIgnoreReturnValue
+  public boolean delete(String key) throws IOException {
+    return remove(
+            key,
+            (client, watched) ->
+                client.deleteObject(delete -> delete.bucket(address.bucket()).key(absolute(key))))
+        .filter(
+            answer ->
+                Boolean.TRUE.equals(answer.deleteMarker()) && !"null".equals(answer.versionId()))
+        .isPresent();
   }
 
-  private <T> void remove(String key, Requests.Request<T> request) throws IOException {
+  private <T> Optional<T> remove(String key, Requests.Request<T> request) throws IOException {
     try {
-      var unused = call(key, request);
+      return Optional.of(call(key, request));
     } catch (BucketException e) {
       if (e.kind() != Kind.MISSING) {
         throw e;
       }
+      return Optional.empty();
     }
   }
 
-  <T> T call(String key, Requests.Request<T> request) throws IOException {
-    return requests.call(key, patience, request);
+  <T> Call<T> begin(String key, Requests.Request<T> request) {
+    return requests.begin(key, patience, request);
   }
 
-  static AsyncRequestBody body(ByteBuffer bytes) {
-    return AsyncRequestBody.fromByteBufferUnsafe(bytes.slice());
+  <T> T call(String key, Requests.Request<T> request) throws IOException {
+    try (Call<T> call = begin(key, request)) {
+      return call.await();
+    }
+  }
+
+  /** Makes a {@link ConfirmedWrite}, and returns its receipt. */
+  <T> String write(String key, Requests.Request<T> request, Function<T, String> receipt)
+      throws IOException {
+    return receipt.apply(
+        withPatience(patience.ofUpload())
+            .call(key, new ConfirmedWrite<>(request, receipt, requests.connections())));
+  }
+
+  /** See {@link Transport#acceptGzip}. */
+  void acceptGzip(boolean accepts) {
+    requests.transport().acceptGzip(accepts);
   }
 
   String absolute(String key) {

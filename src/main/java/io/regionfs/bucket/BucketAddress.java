@@ -1,5 +1,7 @@
 package io.regionfs.bucket;
 
+import java.util.regex.Pattern;
+
 /**
  * A bucket, or a directory in it.
  *
@@ -7,6 +9,12 @@ package io.regionfs.bucket;
  */
 public record BucketAddress(String bucket, String prefix) {
   private static final String SCHEME = "s3://";
+
+  /** Ceph's TENANT:BUCKET, but neither HOST:PORT nor KEY:SECRET@HOST. */
+  private static final Pattern WITH_TENANT =
+      Pattern.compile("\\w*:(?!\\d+(/|$))[a-z0-9][\\w.-]{0,254}(/[^@]*)?");
+
+  private static final Pattern DIRECTORY_BUCKET = Pattern.compile(".+--([a-z0-9-]+)--x-s3");
 
   /** Whether the text is meant as an address and not as a path. */
   public static boolean isOne(String text) {
@@ -19,8 +27,9 @@ public record BucketAddress(String bucket, String prefix) {
    * @throws IllegalArgumentException without the text, which may contain a secret
    */
   public static BucketAddress parse(String text) {
-    String[] parts = (isOne(text) ? text.substring(SCHEME.length()) : "").split("/", 2);
-    if (!parts[0].matches("\\w[\\w.-]{0,254}")) {
+    String path = isOne(text) ? text.substring(SCHEME.length()) : "";
+    String[] parts = path.split("/", 2);
+    if (!parts[0].matches("\\w[\\w.-]{0,254}") && !WITH_TENANT.matcher(path).matches()) {
       throw new IllegalArgumentException(
           "a bucket is written s3://BUCKET/PREFIX, without keys or a server: name the server with"
               + " --endpoint-url");
@@ -28,6 +37,18 @@ public record BucketAddress(String bucket, String prefix) {
     String prefix = parts.length == 1 ? "" : parts[1];
     return new BucketAddress(
         parts[0], prefix.isEmpty() || prefix.endsWith("/") ? prefix : prefix + "/");
+  }
+
+  /** Such a bucket of S3 Express lists only prefixes that end with a slash, and in no order. */
+  boolean isDirectoryBucket() {
+    return DIRECTORY_BUCKET.matcher(bucket).matches();
+  }
+
+  /** The first label of the bucket's server at Amazon. */
+  String amazonService() {
+    return isDirectoryBucket()
+        ? DIRECTORY_BUCKET.matcher(bucket).replaceFirst("s3express-$1")
+        : "s3";
   }
 
   /** The address of a key below the prefix. */

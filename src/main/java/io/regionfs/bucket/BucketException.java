@@ -17,18 +17,41 @@ public final class BucketException extends IOException {
     DENIED,
     /** Retries have not helped, but a later one may. A change may have been made. */
     UNAVAILABLE,
-    OTHER
+    /** The same, because this host gets no connection to the server. */
+    UNREACHABLE,
+    /** The server does not implement the request or one of its headers. */
+    UNSUPPORTED,
+    OTHER;
+
+    public boolean isTransient() {
+      return this == UNAVAILABLE || this == UNREACHABLE;
+    }
   }
 
   private final Kind kind;
+  private final boolean doubtful;
 
   public BucketException(Kind kind, String message) {
     this(kind, message, null);
   }
 
   BucketException(Kind kind, String message, @Nullable Throwable cause) {
+    this(kind, message, cause, false);
+  }
+
+  BucketException(Kind kind, String message, @Nullable Throwable cause, boolean doubtful) {
     super(message.replaceAll("\\p{Cntrl}+", " "), cause);
     this.kind = kind;
+    this.doubtful = doubtful;
+  }
+
+  static BucketException doubtful(String message) {
+    return new BucketException(Kind.OTHER, message, null, true);
+  }
+
+  /** Whether only a repetition can tell if the failure is final. */
+  boolean isDoubtful() {
+    return doubtful;
   }
 
   public Kind kind() {

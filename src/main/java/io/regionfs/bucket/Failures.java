@@ -2,6 +2,9 @@ package io.regionfs.bucket;
 
 import io.netty.handler.ssl.NotSslRecordException;
 import io.regionfs.bucket.BucketException.Kind;
+import java.net.ConnectException;
+import java.net.NoRouteToHostException;
+import java.net.UnknownHostException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.charset.StandardCharsets;
 import java.security.cert.CertificateException;
@@ -21,11 +24,15 @@ import software.amazon.awssdk.awscore.exception.AwsServiceException;
 record Failures(Endpoint endpoint, String subject) {
   private static final Pattern NAMED_REGION = Pattern.compile("<Region>([\\w-]+)</Region>");
 
+  private static final String PROXY_REMEDY =
+      ": check HTTPS_PROXY or HTTP_PROXY, with the user and password, and NO_PROXY";
+
   BucketException of(Throwable failure) {
     Throwable last = failure;
+    boolean unconnected = false;
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (cause instanceof BucketException known) {
-        return failure(known.kind(), known.getMessage());
+        return failure(known.kind(), known.getMessage(), known.isDoubtful());
       } else if (cause instanceof AwsServiceException answer) {
         return ofAnswer(answer);
       } else if (cause instanceof CertificateException) {
@@ -41,6 +48,10 @@ record Failures(Endpoint endpoint, String subject) {
         return failure(
             Kind.OTHER, endpoint + " does not speak TLS: check the port, or use http://");
       }
+      unconnected |=
+          cause instanceof ConnectException
+              || cause instanceof NoRouteToHostException
+              || cause instanceof UnknownHostException;
       last = cause;
     }
     if (last instanceof ClosedChannelException) {
@@ -50,13 +61,16 @@ record Failures(Endpoint endpoint, String subject) {
               + " closes the connection: check the server, and whether it speaks http:// or https://");
     }
     String why = Objects.requireNonNullElse(last.getMessage(), last.getClass().getSimpleName());
+    if (endpoint.hasProxy() && why.contains("to proxy")) {
+      return failure(Kind.UNREACHABLE, "no tunnel to " + endpoint + PROXY_REMEDY);
+    }
     return failure(
-        Kind.UNAVAILABLE,
+        unconnected ? Kind.UNREACHABLE : Kind.UNAVAILABLE,
         "no valid answer from "
             + endpoint
             + " ("
             + why.split("\\. ", 2)[0]
-            + "): check --endpoint-url, the server and the network");
+            + "): check --endpoint-url, the server, the network, HTTPS_PROXY and NO_PROXY");
   }
 
   private static Throwable rootOf(Throwable failure) {
@@ -71,7 +85,10 @@ record Failures(Endpoint endpoint, String subject) {
     return switch (code) {
       case "NoSuchKey", "NoSuchUpload" -> failure(Kind.MISSING, "it does not exist");
       case "NoSuchBucket", "InvalidBucketName" ->
-          failure(Kind.OTHER, endpoint + " has no such bucket: check its name and --endpoint-url");
+          failure(
+              Kind.OTHER,
+              endpoint
+                  + " has no such bucket: check its name, --endpoint-url and --addressing-style");
       case "InvalidAccessKeyId" ->
           failure(
               Kind.BAD_KEYS,
@@ -101,6 +118,21 @@ record Failures(Endpoint endpoint, String subject) {
                   + regionIn(answer).orElse("with the right one"),
               answer);
       case "InvalidObjectState" -> failure(Kind.DENIED, "the object is archived: restore it first");
+      case "SecondLevelDomainForbidden",
+          "PathStyleDomainForbidden",
+          "PathStyleRequestNotAllowed",
+          "VirtualHostDomainRequired",
+          "InvalidPathAccess" ->
+          failure(
+              Kind.OTHER,
+              endpoint + " wants the bucket in the host name: use --addressing-style virtual");
+      case "NotImplemented" -> ofStatus(501, code);
+      case "BadDigest", "XAmzContentSHA256Mismatch" ->
+          failure(
+              Kind.UNAVAILABLE,
+              "the bytes keep arriving damaged at "
+                  + endpoint
+                  + ": check the network and its proxies");
       case "RequestTimeout",
           "IncompleteBody",
           "InternalError",
@@ -108,28 +140,40 @@ record Failures(Endpoint endpoint, String subject) {
           "ConditionalRequestConflict",
           "OperationAborted" ->
           busy(code);
-      default -> ofStatus(answer.statusCode(), code);
+      default -> answer.isThrottlingException() ? busy(code) : ofStatus(answer.statusCode(), code);
     };
   }
 
   private BucketException ofStatus(int status, String code) {
+    boolean bare = code.startsWith("HTTP ");
     return switch (status) {
       case 401, 403 ->
           failure(
               Kind.DENIED,
-              "access is denied (" + code + "): use keys that the bucket's policy admits");
-      case 412, 416 -> failure(Kind.CHANGED, "it has changed");
-      case 408, 429, 500, 502, 503, 504 -> busy(code);
-      case 507 -> failure(Kind.OTHER, endpoint + " is full: free space there");
-      default ->
-          failure(
-              Kind.OTHER,
-              endpoint
-                  + " answers "
+              "access is denied ("
                   + code
-                  + (code.startsWith("HTTP ")
-                      ? ": check the scheme and port of --endpoint-url"
-                      : ": see the server's manual or log"));
+                  + "): use keys that the bucket's policy admits"
+                  + (endpoint.requesterPays() ? "" : ", or --request-payer if its readers pay"),
+              bare);
+      case 407 -> failure(Kind.BAD_KEYS, "the proxy wants another password" + PROXY_REMEDY);
+      case 412, 416 -> failure(Kind.CHANGED, "it has changed");
+      case 501 ->
+          failure(
+              Kind.UNSUPPORTED, endpoint + " does not implement the request: see its manual", true);
+      case 507 -> failure(Kind.OTHER, endpoint + " is full: free space there");
+      // An error with 200 has come after the headers. Gateways invent the codes from 432 on.
+      default ->
+          status < 300 || status == 408 || status == 429 || (status > 431 && status != 451)
+              ? busy(code)
+              : failure(
+                  Kind.OTHER,
+                  endpoint
+                      + " answers "
+                      + code
+                      + (bare
+                          ? ": check the scheme and port of --endpoint-url, and --addressing-style"
+                          : ": see the server's manual or log"),
+                  true);
     };
   }
 
@@ -156,6 +200,10 @@ record Failures(Endpoint endpoint, String subject) {
   }
 
   private BucketException failure(Kind kind, String why) {
-    return new BucketException(kind, subject + ": " + why);
+    return failure(kind, why, false);
+  }
+
+  private BucketException failure(Kind kind, String why, boolean doubtful) {
+    return new BucketException(kind, subject + ": " + why, null, doubtful);
   }
 }

@@ -1,5 +1,7 @@
 package io.regionfs.bucket;
 
+import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
+
 import io.regionfs.bucket.BucketException.Kind;
 import java.io.IOException;
 import java.io.InputStream;
@@ -8,38 +10,49 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import org.jspecify.annotations.Nullable;
 
-/** One version of an object, of which several ranges are read ahead. For one thread. */
+/**
+ * One version of an object. Its ranges are read ahead as far as {@link RangesAhead} allows. The
+ * others, and the first, pass through a small buffer. For one thread.
+ */
 final class ObjectStream extends InputStream {
-  /** The first answer tells the size, and most objects end within it. */
-  private static final int FIRST_BYTES = 256 << 10;
-
-  private static final int RANGE_BYTES = 2 << 20;
-  private static final int RANGES_AHEAD = 8;
+  /** Divides a range. Most objects end within it. */
+  private static final int SMALL_BYTES = 256 << 10;
 
   private final Bucket bucket;
   private final ExecutorService threads;
+  private final RangesAhead buffers;
   private final StoredObject version;
-  private final Queue<Future<ByteBuffer>> ahead = new ArrayDeque<>();
-  private ByteBuffer current = ByteBuffer.allocate(FIRST_BYTES);
-  private long requested;
+  private final ByteBuffer small = ByteBuffer.allocate(SMALL_BYTES);
+  private final Queue<Range> ahead = new ArrayDeque<>();
+  private RangeReader unbuffered;
+  private ByteBuffer current = small;
+  private RangesAhead.@Nullable Loan currentLoan;
+  private long currentEnd;
+  private long requested = REQUEST_BYTES;
+  private boolean closed;
 
-  ObjectStream(Bucket bucket, String key, ExecutorService threads) throws IOException {
+  private record Range(RangesAhead.Loan loan, Future<StoredObject> read) {}
+
+  ObjectStream(Bucket bucket, String key, ExecutorService threads, RangesAhead buffers)
+      throws IOException {
     this.bucket = bucket;
     this.threads = threads;
-    this.version = readFirst(bucket, key, current);
-    this.requested = current.flip().limit();
-    while (requested < version.size() && ahead.size() < RANGES_AHEAD) {
-      requestNext(ByteBuffer.allocate(RANGE_BYTES));
-    }
+    this.buffers = buffers;
+    this.unbuffered = bucket.reader(key, null, 0, requested);
+    this.version = readFirst(key);
+    this.currentEnd = small.flip().limit();
+    requestAhead();
   }
 
-  private static StoredObject readFirst(Bucket bucket, String key, ByteBuffer into)
-      throws IOException {
+  private StoredObject readFirst(String key) throws IOException {
     try {
-      return bucket.read(key, null, 0, into);
-    } catch (BucketException e) {
-      if (e.kind() != Kind.CHANGED || into.position() > 0) {
+      return unbuffered.read(small);
+    } catch (IOException e) {
+      unbuffered.close();
+      if (!(e instanceof BucketException known && known.kind() == Kind.CHANGED)
+          || small.position() > 0) {
         throw e;
       }
       // An empty object has no range.
@@ -47,29 +60,60 @@ final class ObjectStream extends InputStream {
     }
   }
 
-  private void requestNext(ByteBuffer into) {
-    long offset = requested;
-    requested += into.remaining();
-    ahead.add(
-        threads.submit(
-            () -> {
-              var unused = bucket.read(version.key(), version.etag(), offset, into);
-              return into.flip();
-            }));
+  private void requestAhead() {
+    for (; requested < version.size(); requested += REQUEST_BYTES) {
+      long offset = requested;
+      RangesAhead.Loan loan = buffers.lend((int) Math.min(REQUEST_BYTES, version.size() - offset));
+      if (loan == null) {
+        return;
+      }
+      ahead.add(
+          new Range(
+              loan,
+              threads.submit(
+                  () -> bucket.read(version.key(), version.etag(), offset, loan.buffer()))));
+    }
   }
 
-  /** Returns false at the end. */
+  /** Returns false at the end. A failure closes the stream. */
   private boolean fill() throws IOException {
-    if (!current.hasRemaining() && !ahead.isEmpty()) {
-      ByteBuffer used = current;
-      current = Requests.resultOf(ahead.element());
-      var unused = ahead.remove();
-      if (requested < version.size()) {
-        requestNext(
-            used.capacity() == RANGE_BYTES ? used.clear() : ByteBuffer.allocate(RANGE_BYTES));
+    if (closed) {
+      throw new IOException(bucket.address().shown(version.key()) + " is closed");
+    }
+    if (!current.hasRemaining() && currentEnd < version.size()) {
+      try {
+        returnLoan();
+        current = next().flip();
+        currentEnd += current.limit();
+      } catch (IOException e) {
+        close();
+        throw e;
       }
     }
     return current.hasRemaining();
+  }
+
+  private ByteBuffer next() throws IOException {
+    requestAhead();
+    if (currentEnd % REQUEST_BYTES == 0) {
+      unbuffered.close();
+      if (!ahead.isEmpty()) {
+        var unused = Requests.resultOf(ahead.element().read);
+        currentLoan = ahead.remove().loan;
+        return currentLoan.buffer();
+      }
+      requested += REQUEST_BYTES;
+      unbuffered = bucket.reader(version.key(), version.etag(), currentEnd, requested);
+    }
+    var unused = unbuffered.read(small.clear());
+    return small;
+  }
+
+  private void returnLoan() {
+    if (currentLoan != null) {
+      buffers.onUsed(currentLoan);
+      currentLoan = null;
+    }
   }
 
   @Override
@@ -89,6 +133,12 @@ final class ObjectStream extends InputStream {
 
   @Override
   public void close() {
-    ahead.forEach(range -> range.cancel(true));
+    closed = true;
+    unbuffered.close();
+    returnLoan();
+    for (Range range = ahead.poll(); range != null; range = ahead.poll()) {
+      range.read.cancel(true);
+      buffers.onAbandoned(range.loan);
+    }
   }
 }

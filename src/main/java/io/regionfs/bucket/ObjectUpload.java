@@ -9,7 +9,11 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import software.amazon.awssdk.services.s3.model.ChecksumAlgorithm;
+import software.amazon.awssdk.services.s3.model.CompleteMultipartUploadResponse;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.CreateMultipartUploadResponse;
+import software.amazon.awssdk.services.s3.model.UploadPartResponse;
 
 /** Writes one object. The calling thread reads its parts, and others send them. */
 record ObjectUpload(Bucket bucket, String key, PartBuffers buffers, ExecutorService threads) {
@@ -21,14 +25,19 @@ record ObjectUpload(Bucket bucket, String key, PartBuffers buffers, ExecutorServ
       sendWhole((int) size, source);
       return;
     }
+    ChecksumAlgorithm checksum =
+        bucket.address().isDirectoryBucket() ? ChecksumAlgorithm.CRC32 : null;
     String id =
-        bucket
-            .call(
-                key,
-                client ->
-                    client.createMultipartUpload(
-                        create -> create.bucket(name()).key(bucket.absolute(key))))
-            .uploadId();
+        bucket.write(
+            key,
+            (client, watched) ->
+                client.createMultipartUpload(
+                    create ->
+                        create
+                            .bucket(name())
+                            .key(bucket.absolute(key))
+                            .checksumAlgorithm(checksum)),
+            CreateMultipartUploadResponse::uploadId);
     try {
       complete(id, size, sendParts(id, size, source));
     } catch (IOException | RuntimeException e) {
@@ -44,13 +53,9 @@ record ObjectUpload(Bucket bucket, String key, PartBuffers buffers, ExecutorServ
   private void sendWhole(int size, Bucket.Source source) throws IOException {
     try (PartBuffers.Part part = buffers.take(size)) {
       source.read(part.bytes(), 0);
-      var unused =
-          bucket.call(
-              key,
-              client ->
-                  client.putObject(
-                      put -> put.bucket(name()).key(bucket.absolute(key)), part.beginAttempt()));
-      part.onStored();
+      Payload payload = part.beginSending(bucket.address());
+      bucket.put(key, payload, null);
+      part.onStored(payload);
     }
   }
 
@@ -81,43 +86,51 @@ record ObjectUpload(Bucket bucket, String key, PartBuffers buffers, ExecutorServ
 
   private CompletedPart sendPart(String id, int number, PartBuffers.Part part) throws IOException {
     try (part) {
+      Payload payload = part.beginSending(bucket.address());
       String etag =
-          bucket
-              .call(
-                  key,
-                  client ->
-                      client.uploadPart(
-                          put ->
-                              put.bucket(name())
-                                  .key(bucket.absolute(key))
-                                  .uploadId(id)
-                                  .partNumber(number),
-                          part.beginAttempt()))
-              .eTag();
-      part.onStored();
-      return CompletedPart.builder().partNumber(number).eTag(etag).build();
+          bucket.write(
+              key,
+              (client, watched) ->
+                  client.uploadPart(
+                      put ->
+                          put.bucket(name())
+                              .key(bucket.absolute(key))
+                              .uploadId(id)
+                              .partNumber(number)
+                              .contentMD5(payload.md5())
+                              .checksumCRC32(payload.crc32()),
+                      payload.beginAttempt()),
+              UploadPartResponse::eTag);
+      part.onStored(payload);
+      return CompletedPart.builder()
+          .partNumber(number)
+          .eTag(etag)
+          .checksumCRC32(payload.crc32())
+          .build();
     }
   }
 
   private void complete(String id, long size, List<CompletedPart> parts) throws IOException {
     try {
       var unused =
-          bucket.call(
+          bucket.write(
               key,
-              client ->
+              (client, watched) ->
                   client.completeMultipartUpload(
                       end ->
                           end.bucket(name())
                               .key(bucket.absolute(key))
                               .uploadId(id)
-                              .multipartUpload(all -> all.parts(parts))));
+                              .multipartUpload(all -> all.parts(parts))
+                              .overrideConfiguration(watched)),
+              CompleteMultipartUploadResponse::eTag);
     } catch (BucketException e) {
       // An attempt whose answer was lost may have completed the upload.
-      if (e.kind() != Kind.MISSING
-          || bucket.find(key).filter(found -> found.size() == size).isEmpty()) {
+      if (e.kind() != Kind.MISSING) {
         throw e;
       }
     }
+    bucket.requireStored(key, size);
   }
 
   private String name() {

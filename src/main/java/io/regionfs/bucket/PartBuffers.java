@@ -5,7 +5,6 @@ import java.nio.ByteBuffer;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
-import software.amazon.awssdk.core.async.AsyncRequestBody;
 
 /**
  * Bounds the memory of uploads to 128 MiB, or to one part if that is larger. Safe for use by many
@@ -38,7 +37,7 @@ final class PartBuffers {
     private final int shares;
 
     /** Netty may still be sending an attempt that has failed, so its buffer is not used again. */
-    private int unanswered;
+    private boolean mayBeSending;
 
     private Part(ByteBuffer buffer, int shares) {
       this.buffer = buffer;
@@ -49,18 +48,18 @@ final class PartBuffers {
       return buffer.slice();
     }
 
-    AsyncRequestBody beginAttempt() {
-      unanswered++;
-      return Bucket.body(buffer);
+    Payload beginSending(BucketAddress address) {
+      mayBeSending = true;
+      return new Payload(address, buffer);
     }
 
-    void onStored() {
-      unanswered--;
+    void onStored(Payload sent) {
+      mayBeSending = sent.wasRepeated();
     }
 
     @Override
     public void close() {
-      if (shares == 1 && unanswered == 0) {
+      if (shares == 1 && !mayBeSending) {
         idle.add(buffer);
       }
       room.release(shares);

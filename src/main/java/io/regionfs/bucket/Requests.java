@@ -1,63 +1,94 @@
 package io.regionfs.bucket;
 
-import io.netty.handler.ssl.OpenSsl;
-import io.netty.handler.ssl.SslProvider;
 import io.regionfs.bucket.BucketException.Kind;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
-import java.net.URI;
-import java.time.Duration;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import org.reactivestreams.Publisher;
 import software.amazon.awssdk.auth.credentials.AnonymousCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentials;
 import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
+import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
 import software.amazon.awssdk.awscore.defaultsmode.DefaultsMode;
 import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
+import software.amazon.awssdk.core.async.SdkPublisher;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
 import software.amazon.awssdk.core.client.config.SdkAdvancedAsyncClientOption;
-import software.amazon.awssdk.http.nio.netty.NettyNioAsyncHttpClient;
-import software.amazon.awssdk.http.nio.netty.SdkEventLoopGroup;
+import software.amazon.awssdk.core.interceptor.Context;
+import software.amazon.awssdk.core.interceptor.ExecutionAttribute;
+import software.amazon.awssdk.core.interceptor.ExecutionAttributes;
+import software.amazon.awssdk.core.interceptor.ExecutionInterceptor;
 import software.amazon.awssdk.profiles.ProfileFile;
-import software.amazon.awssdk.regions.PartitionMetadata;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.S3AsyncClient;
 
-/** Sends requests, and repeats those that may succeed later. Safe for use by many threads. */
+/** The SDK's client for one bucket, and what its calls share. Safe for use by many threads. */
 final class Requests implements AutoCloseable {
-  private static final int MOST_CONNECTIONS = 128;
-  private static final int MOST_THREADS = 16;
-  private static final Duration CONNECTING = Duration.ofSeconds(10);
-
-  /** For so long a connection may carry no byte. */
-  private static final Duration SILENCE = Duration.ofSeconds(60);
-
-  /** Bounds a request to a server that trickles. */
-  private static final Duration LONGEST_REQUEST = Duration.ofMinutes(15);
-
-  private static final long FIRST_PAUSE_MILLIS = 50;
-  private static final long LONGEST_PAUSE_MILLIS = 2000;
+  private static final ExecutionAttribute<AtomicLong> RECEIVED =
+      new ExecutionAttribute<>("RegionFsReceivedBytes");
 
   private final BucketAddress address;
   private final Endpoint endpoint;
+  private final Connections connections = new Connections();
+  private final Transport transport;
   private final S3AsyncClient client;
+  private final AtomicLong usualSilenceNanos = new AtomicLong();
 
   /** A request that can be sent several times. */
   @FunctionalInterface
   interface Request<T> {
-    CompletableFuture<T> send(S3AsyncClient client);
+    /**
+     * @param watched makes the bytes of the answer count as progress
+     */
+    CompletableFuture<T> send(S3AsyncClient client, AwsRequestOverrideConfiguration watched);
 
-    /** Grows while the answer arrives. */
-    default long progress() {
+    /** Refuses an answer that the SDK has taken for a success. */
+    default T checked(T answer) throws BucketException {
+      return answer;
+    }
+
+    /** Grows with bytes that no further attempt needs to fetch. */
+    default long keptBytes() {
       return 0;
+    }
+
+    /** Grows while bytes move that are not watched. */
+    default long progress() {
+      return keptBytes();
+    }
+
+    /** The attempt is given up. */
+    default void abort() {}
+  }
+
+  private static final class ReceivedBytes implements ExecutionInterceptor {
+    @Override
+    public Optional<Publisher<ByteBuffer>> modifyAsyncHttpResponseContent(
+        Context.ModifyHttpResponse context, ExecutionAttributes attributes) {
+      AtomicLong received = attributes.getAttribute(RECEIVED);
+      return context
+          .responsePublisher()
+          .map(
+              body ->
+                  received == null
+                      ? body
+                      : SdkPublisher.adapt(body)
+                          .map(
+                              chunk -> {
+                                received.addAndGet(chunk.remaining());
+                                return chunk;
+                              }));
     }
   }
 
@@ -65,16 +96,12 @@ final class Requests implements AutoCloseable {
   Requests(BucketAddress address, Endpoint endpoint, AccessKeys.Source keys) {
     this.address = address;
     this.endpoint = endpoint;
-    Region region = Region.of(endpoint.region());
-    String url =
-        endpoint.url().isEmpty()
-            ? "https://s3." + region + "." + PartitionMetadata.of(region).dnsSuffix()
-            : endpoint.url();
+    this.transport = new Transport(endpoint, connections);
     this.client =
         S3AsyncClient.builder()
-            .httpClientBuilder(transport(endpoint))
-            .endpointOverride(URI.create(url))
-            .region(region)
+            .httpClient(transport)
+            .endpointOverride(endpoint.server(address.amazonService()))
+            .region(Region.of(endpoint.region()))
             .forcePathStyle(!endpoint.virtualHosts())
             .credentialsProvider(() -> credentialsOf(keys))
             .defaultsMode(DefaultsMode.LEGACY)
@@ -91,26 +118,16 @@ final class Requests implements AutoCloseable {
             .overrideConfiguration(
                 all ->
                     all.retryStrategy(AwsRetryStrategy.doNotRetry())
+                        .addExecutionInterceptor(new ReceivedBytes())
+                        .headers(
+                            endpoint.requesterPays()
+                                ? Map.of("x-amz-request-payer", List.of("requester"))
+                                : Map.of())
                         .defaultProfileFile(ProfileFile.aggregator().build()))
             .build();
   }
 
-  /** Without the optimising compiler, Java's own TLS is ten times slower than BoringSSL. */
-  private static NettyNioAsyncHttpClient.Builder transport(Endpoint endpoint) {
-    int threads = Math.min(MOST_THREADS, Runtime.getRuntime().availableProcessors());
-    return NettyNioAsyncHttpClient.builder()
-        .sslProvider(OpenSsl.isAvailable() ? SslProvider.OPENSSL : SslProvider.JDK)
-        .tlsTrustManagersProvider(endpoint.authorities()::trustManagers)
-        .eventLoopGroupBuilder(SdkEventLoopGroup.builder().numberOfThreads(threads))
-        .maxConcurrency(MOST_CONNECTIONS)
-        .connectionTimeout(CONNECTING)
-        .tlsNegotiationTimeout(CONNECTING)
-        .connectionMaxIdleTime(SILENCE)
-        .readTimeout(SILENCE)
-        .writeTimeout(SILENCE);
-  }
-
-  private static AwsCredentials credentialsOf(AccessKeys.Source source) {
+  private AwsCredentials credentialsOf(AccessKeys.Source source) {
     try {
       AccessKeys keys = source.current();
       if (!keys.isWellFormed()) {
@@ -118,7 +135,8 @@ final class Requests implements AutoCloseable {
             Kind.BAD_KEYS,
             "a key is empty or has stray characters: check the AWS_* variables or the profile");
       }
-      if (keys.equals(AccessKeys.NONE)) {
+      transport.onKeys(keys);
+      if (!keys.signs()) {
         return AnonymousCredentialsProvider.create().resolveCredentials();
       }
       return keys.token().isEmpty()
@@ -129,55 +147,35 @@ final class Requests implements AutoCloseable {
     }
   }
 
-  <T> T call(String key, Duration patience, Request<T> request) throws IOException {
-    return call(key, patience, LONGEST_REQUEST, request);
+  <T> Call<T> begin(String key, Patience patience, Request<T> request) {
+    return new Call<>(this, request, new Failures(endpoint, address.shown(key)), patience);
   }
 
-  /**
-   * @param patience for so long after the first failure, further attempts begin
-   * @param stall an attempt is given up after so long without progress; the next gets twice as long
-   */
-  <T> T call(String key, Duration patience, Duration stall, Request<T> request) throws IOException {
-    long firstFailure = 0;
-    try {
-      for (long pause = FIRST_PAUSE_MILLIS;
-          true;
-          pause = Math.min(2 * pause, LONGEST_PAUSE_MILLIS)) {
-        try {
-          return attempt(request, stall);
-        } catch (ExecutionException | TimeoutException e) {
-          BucketException failure = new Failures(endpoint, address.shown(key)).of(e);
-          firstFailure = pause == FIRST_PAUSE_MILLIS ? System.nanoTime() : firstFailure;
-          if (failure.kind() != Kind.UNAVAILABLE
-              || System.nanoTime() - firstFailure >= patience.toNanos()) {
-            throw failure;
-          }
-          stall = e instanceof TimeoutException ? stall.multipliedBy(2) : stall;
-        }
-        Thread.sleep(ThreadLocalRandom.current().nextLong(pause / 2, pause));
-      }
-    } catch (InterruptedException e) {
-      throw interrupted();
-    }
+  /** Makes one attempt, which counts the bytes of its answer. */
+  <T> CompletableFuture<T> send(Request<T> request, AtomicLong received) {
+    return request.send(
+        client,
+        AwsRequestOverrideConfiguration.builder()
+            .putExecutionAttribute(RECEIVED, received)
+            .build());
   }
 
-  private <T> T attempt(Request<T> request, Duration stall)
-      throws ExecutionException, InterruptedException, TimeoutException {
-    CompletableFuture<T> answer = request.send(client);
-    try {
-      while (true) {
-        long before = request.progress();
-        try {
-          return answer.get(stall.toNanos(), TimeUnit.NANOSECONDS);
-        } catch (TimeoutException e) {
-          if (request.progress() == before) {
-            throw new TimeoutException("silent for " + stall.toSeconds() + " s");
-          }
-        }
-      }
-    } finally {
-      answer.cancel(true);
-    }
+  /** An attempt has succeeded although it was silent for so long. */
+  void onAnswer(long silenceNanos) {
+    usualSilenceNanos.updateAndGet(usual -> Math.max(silenceNanos, usual - usual / 64));
+  }
+
+  /** The longest silence of the last successful attempts. */
+  long usualSilenceNanos() {
+    return usualSilenceNanos.get();
+  }
+
+  Connections connections() {
+    return connections;
+  }
+
+  Transport transport() {
+    return transport;
   }
 
   /** Waits for a task that makes one call, and so has a deadline. */
@@ -199,6 +197,11 @@ final class Requests implements AutoCloseable {
   /** Does not wait: Netty's threads linger for two seconds. */
   @Override
   public void close() {
-    DaemonThreads.start(client::close, "bucket-close");
+    DaemonThreads.start(
+        () -> {
+          client.close();
+          transport.close();
+        },
+        "bucket-close");
   }
 }

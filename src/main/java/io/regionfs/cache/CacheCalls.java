@@ -1,5 +1,6 @@
 package io.regionfs.cache;
 
+import io.regionfs.data.Origins.Range;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -105,16 +106,20 @@ public final class CacheCalls {
         CachedReplica.pieceAt(range.getOffset()))) { // or the call may be a repetition
       files
           .admission()
-          .onWanted(replica.file(), range.getOffset(), range.getLength(), range.getTicket());
+          .onWanted(
+              replica.file(),
+              new Range(range.getOffset(), range.getLength(), range.getUntil()),
+              range.getTicket());
     }
     // Hosts that disagree on a span's keeper must not wait for each other.
     boolean waits =
         replica.nextAwaited(0) < replica.pieces()
             && (!files.peers().isSpread(replica.file())
                 || files.origins().keeps(replica.file(), CachedReplica.pieceAt(range.getOffset())));
+    Fetch fetch = waits ? files.fetchOf(replica) : null;
     CompletableFuture<Void> fetched =
-        waits
-            ? files.fetchOf(replica).need(range.getOffset(), range.getLength())
+        fetch != null
+            ? fetch.need(range.getOffset(), range.getLength())
             : CompletableFuture.completedFuture(null);
     return files
         .environment()
@@ -124,9 +129,15 @@ public final class CacheCalls {
             false)
         .handle(
             (done, failure) ->
-                failure != null || done
+                failure != null || done || fetch == null
                     ? answer(replica, range, failure)
-                    : CacheReply.getDefaultInstance());
+                    : notYet(fetch));
+  }
+
+  private static CacheReply notYet(Fetch fetch) {
+    CacheReply.Builder reply = CacheReply.newBuilder();
+    fetch.originIdleNanos().ifPresent(reply::setOriginIdleNanos);
+    return reply.build();
   }
 
   /** Fails only with EIO: the caller would take another errno for a failure of this host itself. */

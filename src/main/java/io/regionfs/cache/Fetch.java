@@ -8,11 +8,13 @@ import io.regionfs.model.FsException;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
+import io.regionfs.threads.FlightWindow.Flight;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
@@ -24,8 +26,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Fetches the pieces that one cached replica awaits. A piece that a program or a peer needs is
  * fetched at once. A few streams fetch the others in the background, onwards from the piece that
- * was needed last. A failure ends the streams until somebody needs a piece again. Safe for use by
- * many threads.
+ * was needed last. Adjacent pieces of a bucket's file are claimed as a batch, and arrive one by
+ * one. A failure ends the streams until somebody needs a piece again. Safe for use by many threads.
  *
  * <pre>
  * a piece:  awaited   -> under way  somebody needs it, or a stream claims it
@@ -46,6 +48,8 @@ final class Fetch {
   private final CachedReplica replica;
   private final Upstream upstream;
   private final FetchThreads threads;
+  private final FetchQueue queue;
+  private final boolean spread;
   private final Runnable ended;
 
   @GuardedBy("this")
@@ -64,6 +68,7 @@ final class Fetch {
   private boolean over;
 
   /**
+   * @param spread as in {@link Peers#isSpread}
    * @param ended called once, when the fetch ends; it must not wait
    */
   Fetch(
@@ -71,13 +76,22 @@ final class Fetch {
       CachedReplica replica,
       Upstream upstream,
       FetchThreads threads,
+      FetchQueue queue,
+      boolean spread,
       Runnable ended) {
+    this.spread = spread;
+    this.queue = queue;
     this.environment = environment;
     this.replica = replica;
     this.upstream = upstream;
     this.threads = threads;
     this.ended = ended;
     this.neededNanos = environment.nanos();
+  }
+
+  /** See {@link Upstream#originIdleNanos}. */
+  OptionalLong originIdleNanos() {
+    return upstream.originIdleNanos();
   }
 
   /** See {@link Upstream#joined}. */
@@ -104,16 +118,34 @@ final class Fetch {
     if (known != null || over || !replica.awaits(piece)) {
       return known != null ? known : CompletableFuture.completedFuture(null);
     }
-    execute(threads.demanded(), () -> fetch(piece));
-    return claim(piece);
+    int end = batchEnd(piece);
+    execute(threads.demanded(), () -> queue.runNow(flight -> fetch(piece, end, flight)));
+    return claim(piece, end);
   }
 
+  /** The end of the batch that begins with an unclaimed piece. */
   @GuardedBy("this")
-  private CompletableFuture<Void> claim(int piece) {
-    CompletableFuture<Void> claimed = new CompletableFuture<>();
-    underWay.put(piece, claimed);
-    cursor = piece + 1;
-    return claimed;
+  private int batchEnd(int first) {
+    int most =
+        Math.min(
+            queue.batchEnd(first),
+            spread ? Peers.spanEnd(replica.file(), first) : replica.pieces());
+    int end = first + 1;
+    while (end < most && replica.awaits(end) && !underWay.containsKey(end)) {
+      end++;
+    }
+    return end;
+  }
+
+  /** Returns the future of the first piece. */
+  @CanIgnoreReturnValue
+  @GuardedBy("this")
+  private CompletableFuture<Void> claim(int first, int end) {
+    for (int piece = first; piece < end; piece++) {
+      underWay.put(piece, new CompletableFuture<>());
+    }
+    cursor = end;
+    return Objects.requireNonNull(underWay.get(first));
   }
 
   /**
@@ -123,16 +155,18 @@ final class Fetch {
    */
   void fetchNow(int piece) {
     boolean own;
+    int end;
     CompletableFuture<Void> done;
     synchronized (this) {
       own = !over && !underWay.containsKey(piece) && replica.awaits(piece);
-      done = own ? claim(piece) : need(piece);
+      end = batchEnd(piece);
+      done = own ? claim(piece, end) : need(piece);
     }
     if (own) {
       try {
         startStreams();
       } finally {
-        fetch(piece);
+        queue.runNow(flight -> fetch(piece, end, flight));
       }
     }
     await(done);
@@ -151,8 +185,8 @@ final class Fetch {
   }
 
   private synchronized void startStreams() {
-    for (; streams < threads.streams(replica.file()) && unclaimedFrom(0) != NONE; streams++) {
-      execute(threads.background(replica.file()), this::stream);
+    for (; streams < queue.streams() && unclaimedFrom(0) != NONE; streams++) {
+      queue.submit(this::stream);
     }
   }
 
@@ -173,30 +207,27 @@ final class Fetch {
     pieces.forEach(piece -> piece.completeExceptionally(new FsException(Errno.EIO, LEAVING)));
   }
 
-  /** Fetches one piece, then queues behind the streams of other files. */
-  private void stream() {
-    int piece = claimNext();
-    boolean goesOn = piece != NONE && fetch(piece);
+  /** Fetches one batch, then queues behind the streams of other files. */
+  private void stream(Flight flight) {
+    int first;
+    int end;
     synchronized (this) {
-      try {
-        if (goesOn) {
-          threads.background(replica.file()).execute(this::stream);
-          return;
-        }
-      } catch (RejectedExecutionException e) {
-        LOG.debug("this node is leaving", e);
+      first = unclaimedFrom(cursor);
+      first = first != NONE ? first : unclaimedFrom(0);
+      if (first == NONE) {
+        streams--;
+        return;
       }
+      end = batchEnd(first);
+      claim(first, end);
+    }
+    boolean goesOn = fetch(first, end, flight);
+    synchronized (this) {
       streams--;
+      if (goesOn) {
+        startStreams();
+      }
     }
-  }
-
-  private synchronized int claimNext() {
-    int piece = unclaimedFrom(cursor);
-    piece = piece != NONE ? piece : unclaimedFrom(0);
-    if (piece != NONE) {
-      var unused = claim(piece);
-    }
-    return piece;
   }
 
   @GuardedBy("this")
@@ -208,27 +239,39 @@ final class Fetch {
     return piece < replica.pieces() && !over ? piece : NONE;
   }
 
-  /** Fetches a piece that is claimed. Returns false if that fails. */
+  /** Fetches a batch that is claimed. Returns false if that fails. */
   @CanIgnoreReturnValue
-  private boolean fetch(int piece) {
+  private boolean fetch(int first, int end, Flight flight) {
+    queue.resize(flight, end - first);
+    Upstream.Batch batch =
+        upstream.batchUntil(Math.min(replica.file().size(), CachedReplica.startOf(end)));
     Throwable failure = null;
+    for (int piece = first; piece < end; piece++) {
+      failure = failure != null ? failure : fetch(piece, batch);
+      finish(piece, failure);
+    }
+    return failure == null;
+  }
+
+  /** Returns the failure, if there is one. */
+  private @Nullable Throwable fetch(int piece, Upstream.Batch batch) {
     try {
       if (replica.awaits(piece)) {
         threads.withBuffer(
             buffer -> {
-              upstream.read(CachedReplica.startOf(piece), replica.lengthOf(piece), buffer);
+              batch.read(CachedReplica.startOf(piece), replica.lengthOf(piece), buffer);
               replica.put(piece, buffer.address());
             });
+        queue.onArrived(replica.lengthOf(piece));
       }
+      return null;
     } catch (FsException e) {
       LOG.debug("File {} is not fetched: {}", replica.inode(), e.getMessage());
-      failure = e;
+      return e;
     } catch (RuntimeException | LinkageError | AssertionError | VirtualMachineError e) {
       LOG.error("Fetching file {} failed", replica.inode(), e);
-      failure = e;
+      return e;
     }
-    finish(piece, failure);
-    return failure == null;
   }
 
   private void finish(int piece, @Nullable Throwable failure) {

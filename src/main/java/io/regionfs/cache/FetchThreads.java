@@ -6,6 +6,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
+import io.regionfs.threads.FlightWindow;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.Collection;
@@ -23,8 +24,8 @@ final class FetchThreads implements AutoCloseable {
   /** Each stream takes one of the places for calls at a peer. */
   private static final int MOST_STREAMS = RangeWaits.MOST_WAITING;
 
-  /** An origin may take 100 ms to answer, and one request to a bucket gives less than 100 MB/s. */
-  private static final int ORIGIN_STREAMS = 16;
+  /** A directory may take 100 ms to answer. */
+  static final int ORIGIN_STREAMS = 16;
 
   private static final int LEAST_BACKGROUND_THREADS = 8;
 
@@ -39,16 +40,21 @@ final class FetchThreads implements AutoCloseable {
   /** For files with an origin, which may hang. */
   private final Workers loading;
 
-  private final int streams;
+  private final Environment environment;
+  private final FetchQueue sealed;
+  private final FetchQueue directories;
   private final IdleBuffers buffers;
 
   @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
   FetchThreads(Environment environment, Regions regions) {
     int threads = Math.max(LEAST_BACKGROUND_THREADS, environment.processors());
-    this.streams = Math.max(LEAST_STREAMS, Math.min(MOST_STREAMS, environment.processors() / 2));
+    int streams = Math.max(LEAST_STREAMS, Math.min(MOST_STREAMS, environment.processors() / 2));
     this.demanded = new Workers(environment, "cache-fetch", Integer.MAX_VALUE);
     this.background = new Workers(environment, "cache-fill", threads);
     this.loading = new Workers(environment, "cache-load", Math.max(threads, 2 * ORIGIN_STREAMS));
+    this.environment = environment;
+    this.sealed = FetchQueue.ofPieces(background, streams);
+    this.directories = FetchQueue.ofPieces(loading, ORIGIN_STREAMS);
     this.buffers = new IdleBuffers(() -> regions.newBuffer(CachedReplica.PIECE_BYTES), 3 * threads);
   }
 
@@ -61,19 +67,19 @@ final class FetchThreads implements AutoCloseable {
             .toArray(CompletableFuture<?>[]::new));
   }
 
-  /** How many pieces of one file are fetched ahead at once. */
-  int streams(Attributes file) {
-    return file.hasOrigin() ? ORIGIN_STREAMS : streams;
+  /** For a file that is fetched piece by piece. */
+  FetchQueue queueOfPieces(Attributes file) {
+    return file.hasOrigin() ? directories : sealed;
+  }
+
+  FetchQueue newBucketQueue() {
+    return FetchQueue.ofBucket(
+        loading, FlightWindow.ofHost(environment.processors(), environment::nanos));
   }
 
   /** For pieces that somebody waits for. */
   Executor demanded() {
     return demanded;
-  }
-
-  /** For the other pieces. */
-  Executor background(Attributes file) {
-    return file.hasOrigin() ? loading : background;
   }
 
   /** Lends a buffer for a piece. */

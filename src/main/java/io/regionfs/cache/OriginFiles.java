@@ -87,9 +87,8 @@ public final class OriginFiles {
    *
    * @param since when the wait for these bytes began, by {@link Environment#nanos}
    */
-  void readOrigin(InodeId file, long offset, int length, TransferBuffer buffer, long since) {
-    origins.read(
-        file, offset, buffer.address(), length, Duration.ofNanos(environment.nanos() - since));
+  void readOrigin(InodeId file, Origins.Range range, TransferBuffer buffer, long since) {
+    origins.read(file, range, buffer.address(), Duration.ofNanos(environment.nanos() - since));
   }
 
   /** Fails as {@link #readOrigin} would. */
@@ -165,7 +164,11 @@ public final class OriginFiles {
     return new CachedReplica.OfCache(cacheOf(file.inode()), !first);
   }
 
-  private InodeId cacheOf(InodeId file) {
+  boolean isBucket(InodeId top) {
+    return origins.isBucket(top);
+  }
+
+  InodeId cacheOf(InodeId file) {
     CachedReplica replica = cached.find(file);
     InodeId known = replica == null ? null : replica.cache();
     return known != null ? known : origins.cacheOf(file);

@@ -1,5 +1,6 @@
 package io.regionfs.cache;
 
+import io.regionfs.data.Origins.Range;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
@@ -10,12 +11,14 @@ import io.regionfs.model.NodeId;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.WantRange;
+import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /** The replica of another host, which may lack any piece. Safe for use by many threads. */
 final class PeerCopy implements AutoCloseable {
-  /** A peer may take this long to get a range itself. */
+  /** A peer may take this long to get a range itself, beyond the time that an origin takes. */
   private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(20);
 
   private final SealedFiles files;
@@ -27,6 +30,7 @@ final class PeerCopy implements AutoCloseable {
   private final AtomicLong evictedPieces = new AtomicLong();
   private volatile boolean whole;
   private volatile boolean failed;
+  private volatile @Nullable Long atOriginNanos;
 
   PeerCopy(SealedFiles files, Attributes file, CachedAt replica) {
     this.files = files;
@@ -53,6 +57,12 @@ final class PeerCopy implements AutoCloseable {
     return whole;
   }
 
+  /** Its {@link Upstream#originIdleNanos}. That time grows if hosts wait for each other. */
+  OptionalLong originIdleNanos() {
+    Long at = atOriginNanos;
+    return at == null ? OptionalLong.empty() : OptionalLong.of(files.environment().nanos() - at);
+  }
+
   /** If so, it is not to be asked again. */
   boolean hasFailed() {
     return failed;
@@ -63,17 +73,18 @@ final class PeerCopy implements AutoCloseable {
    *
    * @param since when the caller began to wait for the range, also at other peers
    */
-  boolean read(long offset, int length, TransferBuffer buffer, long since) {
+  boolean read(Range range, TransferBuffer buffer, long since) {
+    int length = range.length();
     try {
       boolean small = Upstream.isAllOfSmall(file, length) && !peers.isSilent(host);
       if (small && readSmall(buffer)) {
         return true;
       }
-      if (!await(offset, length, 0, since)) {
+      if (!await(range, 0, since)) {
         return false;
       }
       if (!small || !readSmall(buffer)) {
-        region.read(offset, length, buffer, ReadSink.into(buffer, length));
+        region.read(range.offset(), length, buffer, ReadSink.into(buffer, length));
       }
       return true;
     } catch (FsException e) {
@@ -92,11 +103,18 @@ final class PeerCopy implements AutoCloseable {
    *
    * @param ticket of the prefetch that wants the range to stay there; 0: none does
    */
-  boolean await(long offset, int length, long ticket, long since) {
+  boolean await(Range wanted, long ticket, long since) {
     WantRange.Builder range = WantRange.newBuilder().setReplica(replica).setKnowsAbsent(true);
     try {
       return whole
-          || ask(range.setOffset(offset).setLength(length).setTicket(ticket).build(), since);
+          || ask(
+              range
+                  .setOffset(wanted.offset())
+                  .setLength(wanted.length())
+                  .setUntil(wanted.until())
+                  .setTicket(ticket)
+                  .build(),
+              since);
     } catch (FsException e) {
       peers.failed(host, e);
       failed = true;
@@ -119,7 +137,11 @@ final class PeerCopy implements AutoCloseable {
         return false;
       }
       now = files.environment().nanos();
-      if (now - start > STALL_NANOS || now - since > files.origins().patienceNanos(file)) {
+      if (reply.hasOriginIdleNanos()) {
+        atOriginNanos = now - reply.getOriginIdleNanos();
+      }
+      long stalled = Math.min(now - start, originIdleNanos().orElse(Long.MAX_VALUE));
+      if (stalled > STALL_NANOS || now - since > files.origins().patienceNanos(file)) {
         throw new FsException(Errno.EIO, "node " + host + " does not get the range either");
       }
     }

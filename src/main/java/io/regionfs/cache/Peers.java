@@ -124,6 +124,12 @@ final class Peers {
     return keeper == null ? self : keeper.id();
   }
 
+  /** The first piece of the next span, in a file that is spread. */
+  static int spanEnd(Attributes file, int piece) {
+    long pieces = CachedReplica.piecesOf(file);
+    return (int) (((piece * SPANS / pieces + 1) * pieces + SPANS - 1) / SPANS);
+  }
+
   private @Nullable ClusterNode bestFor(long key) {
     ClusterNode keeper = null;
     double best = Double.NEGATIVE_INFINITY;

@@ -1,7 +1,9 @@
 package io.regionfs.cache;
 
 import static io.regionfs.store.CachedReplica.PIECE_BYTES;
+import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
+import io.regionfs.data.Origins.Range;
 import io.regionfs.model.Attributes;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
@@ -29,7 +31,11 @@ final class PieceAdmission {
    */
   private static final long SURE_RUN_BYTES = 2L * PIECE_BYTES;
 
-  private static final int PIECES_AHEAD_PER_STREAM = 4;
+  /** Who has read so much from the start of a bucket's file is likely to read all of it. */
+  private static final long SURE_START_BYTES = PIECE_BYTES * 3L / 4;
+
+  /** So many times the bytes of such a run are fetched ahead; of any other, twice. */
+  private static final int SURE_LEAD = 8;
 
   /** In full memory, pieces ahead take at most this fraction: a part of those on probation. */
   private static final int AHEAD_FRACTION = 32;
@@ -46,8 +52,19 @@ final class PieceAdmission {
     this.cached = cached;
   }
 
-  /** A program opens a file that has an origin. */
+  /**
+   * A program opens a file that has an origin. After a whole file of a bucket, its read-ahead goes
+   * on here.
+   */
   void onOpen(Attributes file) {
+    if (files.queueOf(file).hasBatches()) {
+      long before = history.takeReadWholeSince(files.environment().nanos() - READING_NANOS);
+      admitAhead(file, 0, SURE_LEAD * before, true);
+    }
+    admitStart(file);
+  }
+
+  private void admitStart(Attributes file) {
     boolean unused = admit(file, 0, file.size() <= SMALL_BYTES ? Reason.EARNED : Reason.TOUCHED);
   }
 
@@ -56,12 +73,32 @@ final class PieceAdmission {
     CachedReplica replica = cached.find(file.inode());
     if (replica != null && replica.isWhole()) {
       cached.credit().earn(2L * LEAST_READ_BYTES);
+      if (files.queueOf(file).hasBatches()) {
+        long unused = runWith(file, offset, length);
+      }
       return;
     }
-    long run = history.onRead(file.inode(), offset, length, files.environment().nanos());
+    long run = runWith(file, offset, length);
     cached.credit().earn(2 * weight(length, run));
     admitRange(file, offset, length, run);
     readAhead(file, offset + length, run);
+  }
+
+  /** Records a program's read, and returns the bytes of its run. */
+  private long runWith(Attributes file, long offset, int length) {
+    long now = files.environment().nanos();
+    long run = history.onRead(file.inode(), offset, length, now);
+    if (offset + length == file.size()
+        && isFromStart(file.size(), run)
+        && files.queueOf(file).hasBatches()) {
+      history.onReadWhole(run, now);
+    }
+    return run;
+  }
+
+  /** Some reads of the run may have been overtaken. */
+  private static boolean isFromStart(long end, long run) {
+    return 4 * run >= 3 * end;
   }
 
   /**
@@ -69,19 +106,25 @@ final class PieceAdmission {
    *
    * @param ticket of its prefetch; 0: a program reads
    */
-  void onWanted(Attributes file, long offset, int length, long ticket) {
+  void onWanted(Attributes file, Range range, long ticket) {
+    long offset = range.offset();
+    int length = range.length();
     int piece = CachedReplica.pieceAt(offset);
     boolean allOfPiece = length == CachedReplica.lengthOf(file, piece);
+    long until = Math.max(offset + 1, Math.min(range.until(), file.size()));
+    int end = Math.min(CachedReplica.pieceAt(until - 1) + 1, files.queueOf(file).batchEnd(piece));
     if (!files.origins().keeps(file, piece)) {
       if (allOfPiece) {
-        relay(file, piece);
+        relay(file, piece, end);
       }
     } else if (ticket != 0) {
       var unused = files.admit(PieceClaim.prefetch(file, piece, ticket));
     } else if (allOfPiece) {
+      boolean unused =
+          end > piece + 1 && !isAdmitted(file, piece) && admit(file, piece, end, Reason.NEEDED);
       admitRange(file, offset, length, 0); // that host reads ahead itself
     } else if (offset + length == 1) {
-      onOpen(file);
+      admitStart(file);
     } else {
       long run = history.onRead(file.inode(), offset, length, files.environment().nanos());
       cached.credit().earn(weight(length, run));
@@ -93,10 +136,12 @@ final class PieceAdmission {
   }
 
   /** A host fetches for the next one of a chain only what its own programs are likely to read. */
-  private void relay(Attributes file, int piece) {
+  private void relay(Attributes file, int piece, int end) {
     long run = history.longestRunSince(file.inode(), files.environment().nanos() - READING_NANOS);
     if (run > 0 && !files.peers().isSpread(file)) {
-      boolean unused = admit(file, piece, run >= PIECE_BYTES / 4 ? Reason.AHEAD : Reason.TOUCHED);
+      boolean unused =
+          isAdmitted(file, piece)
+              || admit(file, piece, end, run >= PIECE_BYTES / 4 ? Reason.AHEAD : Reason.TOUCHED);
     }
   }
 
@@ -124,18 +169,44 @@ final class PieceAdmission {
     }
   }
 
-  /** Admits twice as much behind the read as has been read in sequence. */
+  /** Admits a multiple of what has been read in sequence, behind the read. */
   private void readAhead(Attributes file, long end, long run) {
-    long window =
-        Math.min(2 * run, (long) PIECES_AHEAD_PER_STREAM * files.streams(file) * PIECE_BYTES);
-    long displacing = run > PIECE_BYTES ? cached.roomBytes() / AHEAD_FRACTION / PIECE_BYTES : 0;
-    int next = CachedReplica.pieceAt(end - 1) + 1;
-    long count = Math.min(window / PIECE_BYTES, CachedReplica.piecesOf(file) - next);
-    for (int i = 0; i < count; i++) {
-      if (!admit(file, next + i, i < displacing ? Reason.AHEAD : Reason.TOUCHED)) {
+    long lead = 2 * run;
+    if (isFromStart(end, run) && files.queueOf(file).hasBatches()) {
+      lead = run < SURE_START_BYTES ? 0 : Math.max(REQUEST_BYTES, SURE_LEAD * run);
+    }
+    admitAhead(file, CachedReplica.pieceAt(end - 1) + 1, lead, run > PIECE_BYTES);
+  }
+
+  /** A long lead is admitted in whole batches, so that requests do not shrink to one piece. */
+  private void admitAhead(Attributes file, int next, long leadBytes, boolean displaces) {
+    if (leadBytes < PIECE_BYTES) {
+      return;
+    }
+    FetchQueue queue = files.queueOf(file);
+    int pieces = CachedReplica.piecesOf(file);
+    long end = Math.min(pieces, next + Math.min(leadBytes, queue.mostBytesAhead()) / PIECE_BYTES);
+    int displacing = displaces ? (int) (cached.roomBytes() / AHEAD_FRACTION / PIECE_BYTES) : 0;
+    for (int from = firstAbsent(file, next, end);
+        from < end;
+        from = firstAbsent(file, from + 1, end)) {
+      int to = (int) Math.min(queue.batchEnd(from), leadBytes < REQUEST_BYTES ? end : pieces);
+      boolean near = from - next < displacing;
+      boolean fits = to - from <= displacing;
+      if (!admit(file, from, to, near && fits ? Reason.AHEAD : Reason.TOUCHED)) {
+        boolean unused = near && !fits && admit(file, from, from + displacing, Reason.AHEAD);
         return;
       }
     }
+  }
+
+  private int firstAbsent(Attributes file, int from, long end) {
+    CachedReplica replica = cached.find(file.inode());
+    int piece = from;
+    while (replica != null && piece < end && replica.isAdmitted(piece)) {
+      piece++;
+    }
+    return piece;
   }
 
   private boolean isAdmitted(Attributes file, int piece) {
@@ -145,5 +216,9 @@ final class PieceAdmission {
 
   private boolean admit(Attributes file, int piece, Reason reason) {
     return isAdmitted(file, piece) || files.admit(PieceClaim.of(file, piece, reason)) != null;
+  }
+
+  private boolean admit(Attributes file, int first, int end, Reason reason) {
+    return files.admit(new PieceClaim(file, first, end, reason, 0)) != null;
   }
 }

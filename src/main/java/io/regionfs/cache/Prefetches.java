@@ -286,7 +286,7 @@ final class Prefetches implements AutoCloseable {
     /** Loads each piece at its keeper, or here if that is full. */
     private void loadSpread(Attributes file) {
       try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
-        List<Integer> firsts = IntStream.range(0, files.streams(file)).boxed().toList();
+        List<Integer> firsts = IntStream.range(0, FetchThreads.ORIGIN_STREAMS).boxed().toList();
         CompletableFuture<Void> all =
             FetchThreads.forEach(
                 firsts, first -> loadShare(file, first, upstream), files.demanded());
@@ -300,7 +300,9 @@ final class Prefetches implements AutoCloseable {
     }
 
     private void loadShare(Attributes file, int first, Upstream upstream) {
-      for (int piece = first; piece < CachedReplica.piecesOf(file); piece += files.streams(file)) {
+      for (int piece = first;
+          piece < CachedReplica.piecesOf(file);
+          piece += FetchThreads.ORIGIN_STREAMS) {
         requireAsked();
         if (upstream.awaitPeer(piece) == null
             && !loadHere(PieceClaim.prefetch(file, piece, key.ticket))) {

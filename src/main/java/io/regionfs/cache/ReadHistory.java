@@ -14,6 +14,7 @@ final class ReadHistory {
   private static final int MOST_FILES = 2048;
   private static final int MOST_PIECES = 16_384;
   private static final int RUNS_OF_A_FILE = 32;
+  private static final int MOST_FINISHED = 16;
 
   /** The requests of one sequential reader can overtake so many others. */
   private static final long REORDERED_READS = 4;
@@ -35,6 +36,22 @@ final class ReadHistory {
   private final Map<InodeId, Deque<Run>> runs = new LinkedHashMap<>(16, 0.75f, true);
 
   private final Map<PieceOf, Long> missed = new LinkedHashMap<>(16, 0.75f, true);
+
+  /** Runs that have read a whole file, the oldest first. */
+  private final Deque<Run> finished = new ArrayDeque<>();
+
+  synchronized void onReadWhole(long bytes, long nowNanos) {
+    finished.add(new Run(0, bytes, bytes, nowNanos));
+    if (finished.size() > MOST_FINISHED) {
+      finished.remove();
+    }
+  }
+
+  /** The bytes of a file that was read whole since then, or 0. Each file counts once. */
+  synchronized long takeReadWholeSince(long nanos) {
+    finished.removeIf(run -> run.lastNanos - nanos < 0);
+    return finished.isEmpty() ? 0 : finished.remove().bytes;
+  }
 
   /** Returns how many bytes have been read in sequence, with these. */
   synchronized long onRead(InodeId file, long offset, int length, long nowNanos) {

@@ -48,6 +48,9 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   /** By the numbers of their replicas. */
   private final Map<Long, Fetch> fetches = new ConcurrentHashMap<>();
 
+  /** By the top directories of caches. */
+  private final Map<InodeId, FetchQueue> queues = new ConcurrentHashMap<>();
+
   private final ReplicaAudit audit;
   private final Prefetches prefetches;
   private final CacheCalls calls;
@@ -120,9 +123,19 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     return admission;
   }
 
-  /** As {@link FetchThreads#streams}. */
-  int streams(Attributes file) {
-    return threads.streams(file);
+  /** May wait for the metadata service. */
+  FetchQueue queueOf(Attributes file) {
+    if (!file.hasOrigin() || file.size() <= CachedReplica.PIECE_BYTES) {
+      return threads.queueOfPieces(file);
+    }
+    InodeId top = origins.cacheOf(file.inode());
+    FetchQueue known = queues.get(top);
+    if (known != null) {
+      return known;
+    }
+    boolean bucket = origins.isBucket(top);
+    return queues.computeIfAbsent(
+        top, key -> bucket ? threads.newBucketQueue() : threads.queueOfPieces(file));
   }
 
   Peers peers() {
@@ -186,6 +199,12 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   }
 
   Fetch fetchOf(CachedReplica replica) {
+    Fetch running = fetches.get(replica.number());
+    if (running != null) {
+      return running;
+    }
+    FetchQueue queue = queueOf(replica.file());
+    boolean spread = queue.hasBatches() && peers.isSpread(replica.file());
     return fetches.computeIfAbsent(
         replica.number(),
         key ->
@@ -194,6 +213,8 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
                 replica,
                 new Upstream(this, replica.file(), replica.number(), replica.ticket()),
                 threads,
+                queue,
+                spread,
                 () -> fetches.remove(key)));
   }
 

@@ -84,6 +84,8 @@ final class SealedRegion extends ReadOnlyRegion {
   private void checkVersion() {
     long start = files.environment().nanos();
     files.admission().onOpen(file);
+    CachedReplica before = cached.find(file.inode());
+    boolean loadsNow = before != null && before.awaits(0);
     CachedReplica replica = fetched(0);
     if (replica != null && replica.isWhole()) {
       return;
@@ -91,7 +93,7 @@ final class SealedRegion extends ReadOnlyRegion {
     PeerCopy peer = upstream.awaitPeer(0);
     if (peer == null && (replica == null || !replica.has(0))) {
       files.origins().checkVersion(file.inode(), start);
-    } else if (peer == null || !peer.isWhole()) {
+    } else if (peer == null ? !(loadsNow && files.origins().keeps(file, 0)) : !peer.isWhole()) {
       files.origins().checkVersionIfReachable(file.inode());
     }
   }

@@ -1,5 +1,6 @@
 package io.regionfs.cache;
 
+import io.regionfs.data.Origins.Range;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
@@ -13,9 +14,11 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +49,8 @@ final class Upstream implements AutoCloseable {
   private final long number;
   private final long ticket;
   private final AtomicBoolean loading = new AtomicBoolean();
+  private final AtomicInteger atOrigin = new AtomicInteger();
+
   private final Lock joining;
 
   /** By the keeper of the pieces. */
@@ -73,16 +78,53 @@ final class Upstream implements AutoCloseable {
 
   /** Reads a range within one piece to the start of the buffer. */
   void read(long offset, int length, TransferBuffer buffer) {
-    long start = environment.nanos();
-    int piece = CachedReplica.pieceAt(offset);
+    batchUntil(offset + length).read(offset, length, buffer);
+  }
+
+  Batch batchUntil(long until) {
+    return new Batch(until);
+  }
+
+  /** Reads that follow each other up to an offset. For one thread. */
+  final class Batch {
+    private final long until;
+
+    /** The source's request then brings the rest too. */
+    private boolean atSource;
+
+    private Batch(long until) {
+      this.until = until;
+    }
+
+    /** As {@link Upstream#read}. */
+    void read(long offset, int length, TransferBuffer buffer) {
+      long start = environment.nanos();
+      Range range = new Range(offset, length, until);
+      atSource = atSource || !readPeers(range, buffer, start);
+      if (atSource) {
+        readSource(range, buffer, start);
+      }
+    }
+  }
+
+  /** How long ago this host, or one that it waits for, was reading the file's origin. */
+  OptionalLong originIdleNanos() {
+    return atOrigin.get() > 0
+        ? OptionalLong.of(0)
+        : copies.values().stream().flatMapToLong(peer -> peer.originIdleNanos().stream()).min();
+  }
+
+  private boolean readPeers(Range range, TransferBuffer buffer, long start) {
+    int length = range.length();
+    int piece = CachedReplica.pieceAt(range.offset());
     int left =
         length == CachedReplica.lengthOf(file, piece)
             ? MOST_ASKED_FOR_A_PIECE
             : MOST_ASKED_FOR_LESS;
     for (PeerCopy peer : candidates(piece)) {
-      if (!peer.hasFailed() && peer.read(offset, length, buffer, start)) {
+      if (!peer.hasFailed() && peer.read(range, buffer, start)) {
         files.counts().peerBytes().add(length);
-        return;
+        return true;
       }
       if (!peer.hasFailed()
           && --left == 0
@@ -91,10 +133,24 @@ final class Upstream implements AutoCloseable {
         break;
       }
     }
+    return false;
+  }
+
+  private void readSource(Range range, TransferBuffer buffer, long start) {
+    long offset = range.offset();
+    int length = range.length();
     byte[] small = isAllOfSmall(file, length) ? files.readSmallSource(file) : null;
     if (file.hasOrigin()) {
-      files.origins().readOrigin(file.inode(), offset, length, buffer, start);
-      files.origins().loaded(file.inode(), piece, ticket == 0 && !loading.getAndSet(true));
+      atOrigin.incrementAndGet();
+      try {
+        files.origins().readOrigin(file.inode(), range, buffer, start);
+      } finally {
+        atOrigin.decrementAndGet();
+      }
+      files
+          .origins()
+          .loaded(
+              file.inode(), CachedReplica.pieceAt(offset), ticket == 0 && !loading.getAndSet(true));
     } else if (!fill(file, buffer, small)) {
       source().read(offset, length, buffer, ReadSink.into(buffer, length));
     }
@@ -105,7 +161,8 @@ final class Upstream implements AutoCloseable {
   @Nullable PeerCopy awaitPeer(int piece) {
     long start = environment.nanos();
     for (PeerCopy peer : candidates(piece)) {
-      if (!peer.hasFailed() && peer.await(CachedReplica.startOf(piece), 1, ticket, start)) {
+      if (!peer.hasFailed()
+          && peer.await(new Range(CachedReplica.startOf(piece), 1), ticket, start)) {
         return peer;
       }
     }

@@ -5,7 +5,6 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.bucket.AccessKeys;
 import io.regionfs.bucket.BucketAddress;
-import io.regionfs.bucket.UserProfile;
 import io.regionfs.cli.bucket.BucketOptions;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
@@ -151,7 +150,7 @@ final class CacheCommand implements Runnable {
                 new CacheMessages.Add(
                     inode, address.toString(), null, share ? true : null, bucket));
     if (!keys.equals(AccessKeys.NONE)) {
-      new CacheLogin(options.profile()).begin(top, keys);
+      new CacheLogin(options.profile(), !keys.signs()).begin(top, keys);
     }
     CacheRefresh refresh = new CacheRefresh(commandLine(), top);
     CacheMessages.Import done = refresh.await();
@@ -284,17 +283,23 @@ final class CacheCommand implements Runnable {
   int login(
       @Option(names = "--profile", paramLabel = "NAME", description = "As for 'cache add'.")
           @Nullable String profile,
+      @Option(
+              names = CacheLogin.UNSIGNED,
+              description = "For a public bucket: give only the password of the proxy.")
+          boolean unsigned,
+      @Option(names = BackgroundProcess.OPTION, hidden = true) boolean inBackground,
       @Option(names = CacheLogin.RENEW, hidden = true) @Nullable String renew,
       @Mixin JsonOption json,
       @Parameters(paramLabel = "DIR", description = "The directory that 'cache add' was given.")
           Path directory)
       throws IOException, InterruptedException {
+    CacheLogin login = new CacheLogin(profile, unsigned);
     if (renew != null) {
-      new CacheLogin(profile).renew(directory, renew);
+      login.renew(directory, renew);
       return Main.DONE;
     }
     MountedPath top = MountedPath.ofDirectory(directory);
-    new CacheLogin(profile).begin(top, new UserProfile(profile).current());
+    login.begin(top, login.keys().current());
     json.print(
         Map.of("loggedIn", top.path().toString()),
         out -> out.println(top.path() + " is read with your present keys"));

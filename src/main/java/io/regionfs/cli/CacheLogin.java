@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,15 +25,24 @@ import org.slf4j.LoggerFactory;
  * node that has restarted. It ends with the cache or the mount, or at the next login.
  *
  * @param profile of the option
+ * @param unsigned whether there are no keys, but only the password of a proxy
  */
-record CacheLogin(@Nullable String profile) {
+record CacheLogin(@Nullable String profile, boolean unsigned) {
+  static final String UNSIGNED = "--no-sign-request";
+
   /** Has the values DIRECTORY:ID:SESSION of a {@link CacheMessages.Login}. */
   static final String RENEW = "--renew";
 
   private static final Logger LOG = LoggerFactory.getLogger(CacheLogin.class);
   private static final Duration PAUSE = Duration.ofSeconds(2);
+  private static final Duration LONGEST_REST = Duration.ofSeconds(6);
   private static final List<String> PATH_VARIABLES =
       List.of("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_WEB_IDENTITY_TOKEN_FILE");
+
+  AccessKeys.Source keys() throws BucketException {
+    UserProfile user = new UserProfile(profile);
+    return unsigned ? user.unsigned() : user;
+  }
 
   void begin(MountedPath top, AccessKeys keys) throws IOException {
     long inode = top.inode();
@@ -43,6 +53,10 @@ record CacheLogin(@Nullable String profile) {
     List<String> words = new ArrayList<>(ThisProgram.words());
     words.addAll(
         List.of("cache", "login", RENEW + "=" + inode + ":" + login.id() + ":" + login.session()));
+    words.add(BackgroundProcess.OPTION); // so 'run' does not take it for a leftover of its command
+    if (unsigned) {
+      words.add(UNSIGNED);
+    }
     if (profile != null) {
       words.add("--profile=" + profile);
     }
@@ -72,11 +86,12 @@ record CacheLogin(@Nullable String profile) {
   void renew(Path mountPoint, String values) throws IOException, InterruptedException {
     String[] parts = values.split(":", 3);
     long session = Long.parseLong(parts[2]);
-    UserProfile user = new UserProfile(profile);
+    AccessKeys.Source user = keys();
     BackgroundProcess.ready("");
     for (Thread.sleep(PAUSE.toMillis());
         MountTable.now().isRegionFs(mountPoint);
         Thread.sleep(PAUSE.toMillis())) {
+      long start = System.nanoTime();
       try {
         CacheMessages.Login login =
             new CacheMessages.Login(Long.parseLong(parts[0]), parts[1], session, user.current());
@@ -90,6 +105,9 @@ record CacheLogin(@Nullable String profile) {
       } catch (BucketException | CommandException e) {
         // When the former keys expire, the nodes ask for 'cache login', which shows the cause.
         LOG.debug("The keys are not renewed: {}", e.getMessage());
+        // An attempt may have run 'aws', which takes a processor for a second.
+        TimeUnit.NANOSECONDS.sleep(
+            Math.min(LONGEST_REST.toNanos(), 10 * (System.nanoTime() - start)));
       }
     }
   }

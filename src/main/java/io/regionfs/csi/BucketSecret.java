@@ -4,9 +4,14 @@ import io.regionfs.admin.CacheMessages;
 import io.regionfs.bucket.AccessKeys;
 import io.regionfs.bucket.Authorities;
 import io.regionfs.bucket.Endpoint;
+import io.regionfs.bucket.ProxyVariables;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 
 /**
  * A mounted Kubernetes Secret, whose keys have the names of the AWS variables. It is all that a
@@ -37,16 +42,40 @@ record BucketSecret(Path directory) {
     }
     Path bundle = directory.resolve("AWS_CA_BUNDLE");
     Authorities authorities = Files.exists(bundle) ? Authorities.in(bundle) : Authorities.PUBLIC;
-    return new CacheMessages.BucketAccess(
+    Endpoint endpoint =
         new Endpoint(
-            url, region.isEmpty() ? Endpoint.DEFAULT_REGION : region, url.isEmpty(), authorities),
-        keys(),
-        true);
+            url,
+            region.isEmpty() ? Endpoint.DEFAULT_REGION : region,
+            Endpoint.usesVirtualHosts(url, choice("AWS_S3_ADDRESSING_STYLE", "path|virtual|auto")),
+            authorities,
+            null,
+            !choice("AWS_REQUEST_PAYER", "requester").isEmpty());
+    return new CacheMessages.BucketAccess(proxies().appliedTo(endpoint), keys(), true);
+  }
+
+  private String choice(String name, String allowed) throws IOException {
+    String value = value(name);
+    if (!value.isEmpty() && !value.matches(allowed)) {
+      throw new IllegalArgumentException(name + " of the class's secret must be " + allowed);
+    }
+    return value;
+  }
+
+  private ProxyVariables proxies() throws IOException {
+    Map<String, String> given = new HashMap<>();
+    for (String name : List.of("HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY")) {
+      String lower = value(name.toLowerCase(Locale.ROOT));
+      given.put(name, lower.isEmpty() ? value(name) : lower);
+    }
+    return new ProxyVariables(given);
   }
 
   AccessKeys keys() throws IOException {
     return new AccessKeys(
-        value("AWS_ACCESS_KEY_ID"), value("AWS_SECRET_ACCESS_KEY"), value("AWS_SESSION_TOKEN"));
+        value("AWS_ACCESS_KEY_ID"),
+        value("AWS_SECRET_ACCESS_KEY"),
+        value("AWS_SESSION_TOKEN"),
+        proxies().logins());
   }
 
   private String value(String name) throws IOException {

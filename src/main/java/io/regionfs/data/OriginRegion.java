@@ -25,7 +25,7 @@ public final class OriginRegion extends ReadOnlyRegion {
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
     int count = readable(offset, length, staging);
-    origins.read(file.inode(), offset, staging.address(), count, Duration.ZERO);
+    origins.read(file.inode(), new Origins.Range(offset, count), staging.address(), Duration.ZERO);
     sink.accept(staging.address(), count);
   }
 

@@ -10,6 +10,18 @@ import org.jspecify.annotations.Nullable;
  * may not read it, and with ENXIO if no host can reach the origin.
  */
 public interface Origins {
+  /**
+   * @param until the offset up to which the caller goes on reading; at least this range's end
+   */
+  record Range(long offset, int length, long until) {
+    public Range(long offset, int length) {
+      this(offset, length, offset + length);
+    }
+  }
+
+  /** Whether one request to the cache's origin serves all reads up to {@link Range#until}. */
+  boolean isBucket(InodeId cache);
+
   /** The top directory of the file's cache. */
   InodeId cacheOf(InodeId file);
 
@@ -21,7 +33,7 @@ public interface Origins {
    *
    * @param waited the part of the timeout that the caller has spent on other hosts
    */
-  void read(InodeId file, long offset, long address, int length, Duration waited);
+  void read(InodeId file, Range range, long address, Duration waited);
 
   /** As {@link Region#prepare}: fails as a read would. */
   void prepare(InodeId file, Duration waited);

@@ -20,7 +20,9 @@ import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
@@ -75,13 +77,16 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
       throw new FsException(
           Errno.EINVAL, "the CA bundle is too large: name one with only the server's CA");
     }
-    return BucketRecord.newBuilder()
+    BucketRecord.Builder record = BucketRecord.newBuilder();
+    Optional.ofNullable(endpoint.proxy()).ifPresent(record::setProxy);
+    return record
         .setId(Long.toHexString(environment.random().nextLong()))
         .setUrl(endpoint.url())
         .setRegion(probe(address, endpoint, keys, anyRegion).region())
         .setVirtualHosts(endpoint.virtualHosts())
         .setAuthorities(endpoint.authorities().pem())
         .setPublicAuthorities(endpoint.authorities().withPublic())
+        .setRequesterPays(endpoint.requesterPays())
         .setUnsigned(keys.equals(AccessKeys.NONE))
         .build();
   }
@@ -127,6 +132,7 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
             .setKeyId(keys.id())
             .setSecret(keys.secret())
             .setToken(keys.token())
+            .addAllProxies(keys.proxies())
             .build());
     try {
       boolean unused = environment.await(held.spread(), SPREADING);
@@ -198,7 +204,8 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
     @Nullable AccessKeys keys() {
       BucketLogin now = login;
       return now.hasBucket()
-          ? new AccessKeys(now.getKeyId(), now.getSecret(), now.getToken())
+          ? new AccessKeys(
+              now.getKeyId(), now.getSecret(), now.getToken(), List.copyOf(now.getProxiesList()))
           : null;
     }
 

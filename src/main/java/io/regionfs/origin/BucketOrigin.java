@@ -8,18 +8,21 @@ import io.regionfs.bucket.BucketAddress;
 import io.regionfs.bucket.BucketException;
 import io.regionfs.bucket.BucketException.Kind;
 import io.regionfs.bucket.Endpoint;
+import io.regionfs.bucket.Patience;
+import io.regionfs.bucket.StoredObject;
 import io.regionfs.data.ReadSink;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.posix.Memory;
 import io.regionfs.posix.NativeText;
 import io.regionfs.proto.BucketRecord;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
 import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +32,12 @@ final class BucketOrigin implements Origin, AutoCloseable {
   /** Afterwards the {@link OriginClient} retries, at other hosts too. */
   private static final Duration PATIENCE = Duration.ofSeconds(2);
 
+  /** A call holds its thread and its place in a connection for so long. */
+  private static final Duration SLICE = Duration.ofMillis(500);
+
+  /** The silence, and the slice, for nodes of 0.6.0. They give a call up after 10 s. */
+  private static final Duration LEGACY_WAIT = Duration.ofSeconds(9);
+
   /** For so long reads wait for keys, which may be on their way after a renewal or a restart. */
   private static final long RENEWAL_NANOS = Duration.ofSeconds(12).toNanos();
 
@@ -36,6 +45,13 @@ final class BucketOrigin implements Origin, AutoCloseable {
   private final BucketRecord record;
   private final BucketAddress address;
   private final Supplier<@Nullable AccessKeys> keys;
+
+  private final BucketDownloads downloads;
+  private final Workers probes;
+  private final AtomicBoolean probing = new AtomicBoolean();
+
+  /** Why the last request has got no answer; null if it has got one. */
+  private volatile @Nullable IOException outage;
 
   /** Null if the last answer has accepted the keys. */
   private final AtomicReference<@Nullable Long> keysBadSince = new AtomicReference<>();
@@ -48,6 +64,8 @@ final class BucketOrigin implements Origin, AutoCloseable {
    */
   BucketOrigin(Environment environment, CacheRecord cache, Supplier<@Nullable AccessKeys> keys) {
     this.environment = environment;
+    this.downloads = new BucketDownloads(environment);
+    this.probes = new Workers(environment, "bucket-probe", 1);
     this.record = cache.getBucket();
     this.address = BucketAddress.parse(cache.getOrigin());
     this.keys = record.getUnsigned() ? () -> AccessKeys.NONE : keys;
@@ -58,7 +76,9 @@ final class BucketOrigin implements Origin, AutoCloseable {
         record.getUrl(),
         record.getRegion(),
         record.getVirtualHosts(),
-        new Authorities(record.getAuthorities(), record.getPublicAuthorities()));
+        new Authorities(record.getAuthorities(), record.getPublicAuthorities()),
+        record.hasProxy() ? record.getProxy() : null,
+        record.getRequesterPays());
   }
 
   private AccessKeys requireKeys() throws BucketException {
@@ -77,19 +97,29 @@ final class BucketOrigin implements Origin, AutoCloseable {
   }
 
   /** A host without keys does not load the SDK. */
-  private Bucket impatientClient() throws BucketException {
+  private Bucket clientWith(Patience patience) throws BucketException {
     var unused = requireKeys();
-    return client().withPatience(PATIENCE);
+    return client().withPatience(patience);
   }
 
   @Override
   public void check(CacheRecord cache) {
     try {
-      var unused = impatientClient().withPatience(Duration.ZERO).find("");
-      keysBadSince.set(null);
+      clientWith(Patience.PROBE.retryingFor(SLICE)).check();
+      onAnswer();
     } catch (IOException e) {
       throw failure(e, Errno.ENXIO);
     }
+  }
+
+  @Override
+  public synchronized boolean isSlow() {
+    return outage == null && client != null && client.isSlow();
+  }
+
+  private void onAnswer() {
+    keysBadSince.set(null);
+    outage = null;
   }
 
   @Override
@@ -99,17 +129,18 @@ final class BucketOrigin implements Origin, AutoCloseable {
 
   @Override
   public boolean read(CacheRecord cache, Origin.File file, OriginRead range, ReadSink sink) {
-    ByteBuffer buffer = ByteBuffer.allocateDirect(Math.max(1, range.getLength()));
-    try {
-      Version found =
-          BucketListing.versionOf(
-              impatientClient()
-                  .read(NativeText.shown(file.path()), null, range.getOffset(), buffer));
-      keysBadSince.set(null);
+    try (BucketDownloads.Download download = downloadOf(file, range)) {
+      StoredObject stored =
+          download.await(range.getLength(), isLegacy(range) ? LEGACY_WAIT : SLICE);
+      if (stored == null) {
+        throw running(range);
+      }
+      onAnswer();
+      Version found = BucketListing.versionOf(stored);
       boolean same =
           found.size() == file.version().size() && found.ctime() == file.version().ctime();
       if (same) {
-        sink.accept(Memory.addressOf(buffer.clear()), range.getLength());
+        download.deliver(range.getLength(), sink);
       }
       return same;
     } catch (IOException e) {
@@ -117,9 +148,62 @@ final class BucketOrigin implements Origin, AutoCloseable {
         return false;
       }
       throw failure(e, Errno.EACCES);
-    } finally {
-      Memory.free(buffer);
     }
+  }
+
+  private BucketDownloads.Download downloadOf(Origin.File file, OriginRead range)
+      throws BucketException {
+    BucketDownloads.Download download = downloads.resume(file.inode(), range);
+    if (download != null) {
+      return download;
+    }
+    String key = NativeText.shown(file.path());
+    IOException failed = outage;
+    if (failed != null && (range.getHasty() || kindOf(failed) == Kind.UNREACHABLE)) {
+      probeSoon(key);
+      throw new FsException(Errno.EAGAIN, String.valueOf(failed.getMessage()), failed);
+    }
+    Duration silence = isLegacy(range) ? LEGACY_WAIT : Duration.ofMillis(range.getSilenceMillis());
+    Bucket bucket = clientWith(new Patience(silence, 1, PATIENCE));
+    download =
+        downloads.begin(
+            file.inode(),
+            range,
+            bucket.reader(key, null, range.getOffset(), BucketDownloads.endOf(range)));
+    if (download == null) {
+      throw running(range);
+    }
+    return download;
+  }
+
+  private static boolean isLegacy(OriginRead range) {
+    return range.getSilenceMillis() <= 0;
+  }
+
+  private static FsException running(OriginRead range) {
+    return new FsException(
+        isLegacy(range) ? Errno.EAGAIN : Errno.EBUSY, "its request is still running");
+  }
+
+  /** Finds out whether the outage is over, so that no program has to wait for that. */
+  private void probeSoon(String key) {
+    if (probing.compareAndSet(false, true)) {
+      probes.executeUnlessClosed(
+          () -> {
+            try {
+              var unused = clientWith(Patience.PROBE).read(key, null, 0, ByteBuffer.allocate(1));
+              onAnswer();
+            } catch (IOException e) {
+              onFailure(e);
+            } finally {
+              probing.set(false);
+            }
+          });
+    }
+  }
+
+  private void onFailure(IOException cause) {
+    outage = kindOf(cause).isTransient() ? cause : null;
   }
 
   private static Kind kindOf(IOException failure) {
@@ -127,9 +211,10 @@ final class BucketOrigin implements Origin, AutoCloseable {
   }
 
   private FsException failure(IOException cause, Errno denied) {
+    onFailure(cause);
     String why = String.valueOf(cause.getMessage());
     return switch (kindOf(cause)) {
-      case UNAVAILABLE -> new FsException(Errno.EAGAIN, why, cause);
+      case UNAVAILABLE, UNREACHABLE -> new FsException(Errno.EAGAIN, why, cause);
       case DENIED -> new FsException(denied, why, cause);
       case BAD_KEYS -> {
         Long since = keysBadSince.compareAndExchange(null, environment.nanos());
@@ -143,6 +228,8 @@ final class BucketOrigin implements Origin, AutoCloseable {
 
   @Override
   public synchronized void close() {
+    probes.close();
+    downloads.close();
     if (client != null) {
       client.close();
     }

@@ -54,7 +54,8 @@ final class LocalOrigin implements AutoCloseable {
    */
   LocalOrigin(Environment environment, CacheTree tree, Function<CacheRecord, Origin> origins) {
     this.environment = environment;
-    this.calls = new Workers(environment, "origin-read", THREADS);
+    this.calls =
+        new Workers(environment, "origin-read", Math.max(THREADS, 2 * environment.processors()));
     this.imports = new Workers(environment, "origin-import", THREADS);
     this.tree = tree;
     this.origins = origins;
@@ -77,6 +78,10 @@ final class LocalOrigin implements AutoCloseable {
   /** ENXIO unless this host has the origin now. */
   void check(CacheRecord cache) {
     origins.apply(cache).check(cache);
+  }
+
+  boolean isSlow(CacheRecord cache) {
+    return origins.apply(cache).isSlow();
   }
 
   /** ESTALE if the origin has another version, EACCES if the user may not read it, ENXIO. */

@@ -15,12 +15,17 @@ public interface Origin {
   /** Fails unless this host reaches the origin now. */
   void check(CacheRecord cache);
 
+  /** Whether its last answers have come, but only after seconds. Does not block. */
+  default boolean isSlow() {
+    return false;
+  }
+
   /** For one import. */
   OriginTree tree(CacheRecord cache);
 
   /**
    * Passes a range to the sink. Returns false instead if the origin has another version of the
-   * file, or none. EACCES if the cache's user may not read it.
+   * file, or none. EACCES if the cache's user may not read it, EBUSY as in {@link OriginRead}.
    */
   boolean read(CacheRecord cache, File file, OriginRead range, ReadSink sink);
 

@@ -11,6 +11,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.CacheImport;
+import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginCall;
 import io.regionfs.proto.OriginRead;
 import io.regionfs.proto.Ping;
@@ -48,16 +49,15 @@ public final class OriginClient implements Origins, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(OriginClient.class);
   private static final int MOST_BYTES_IN_A_REPLY = RpcTransport.MAX_CALL_BYTES / 2;
 
-  /** Each round waits twice as long for a host as the one before. */
-  private static final Duration FIRST_ATTEMPT = Duration.ofSeconds(10);
-
   /** The origin gets this share of the timeout also after a silent peer has used all of it. */
   private static final int LEAST_SHARE = 10;
 
-  private static final Duration LONGEST_ATTEMPT = Duration.ofMinutes(5);
+  /** Enough for a slow bucket's check, and within what a command waits for its node. */
+  private static final Duration BUCKET_COMMAND = Duration.ofSeconds(50);
+
   private static final Duration COMMAND = Duration.ofSeconds(15);
   private static final Duration QUESTION = Duration.ofSeconds(4);
-  private static final Duration PAUSE = Duration.ofMillis(200);
+
   private static final Reply NO_ANSWER = Refusal.of(Errno.EAGAIN, "no answer");
 
   /** Stands for a cache in the key of the connections whose calls do not wait for an origin. */
@@ -85,11 +85,6 @@ public final class OriginClient implements Origins, AutoCloseable {
   private record CacheAt(InodeId cache, NodeId host) {}
 
   private record Own(NodeId node, OriginService service) {}
-
-  @FunctionalInterface
-  private interface Call {
-    Reply to(ClusterNode host, Duration deadline);
-  }
 
   /** The reply of a host that can reach the origin. */
   public record Answer(ClusterNode host, Reply reply) {}
@@ -135,11 +130,23 @@ public final class OriginClient implements Origins, AutoCloseable {
   }
 
   @Override
-  public void read(InodeId file, long offset, long address, int length, Duration waited) {
+  public boolean isBucket(InodeId cache) {
+    return whileCached(cache, () -> recordOf(cache).hasBucket());
+  }
+
+  private CacheRecord recordOf(InodeId top) {
+    return new CacheTree(metadata, top).record();
+  }
+
+  @Override
+  public void read(InodeId file, Range range, long address, Duration waited) {
     Duration limit = leftAfter(waited);
-    for (int done = 0; done < length; ) {
+    for (int done = 0; done < range.length(); ) {
       OriginRead.Builder rest =
-          OriginRead.newBuilder().setOffset(offset + done).setLength(length - done);
+          OriginRead.newBuilder()
+              .setOffset(range.offset() + done)
+              .setLength(range.length() - done)
+              .setUntil(range.until());
       try (Destination destination = new Destination(address + done)) {
         done += readSome(file, rest.setCached(program).build(), destination, limit);
       }
@@ -170,35 +177,56 @@ public final class OriginClient implements Origins, AutoCloseable {
             file,
             () -> {
               InodeId top = cacheOf(file);
-              Call call = (host, deadline) -> readAt(host, top, file, range, destination, deadline);
-              return askAny(top, file, call, limit);
+              return askAny(top, file, new Read(top, file, range, destination), limit);
             });
     return destination.bytes();
   }
 
-  private Reply readAt(
-      ClusterNode host,
-      InodeId top,
-      InodeId file,
-      OriginRead range,
-      Destination destination,
-      Duration deadline) {
-    OriginService service = serviceOf(host.id());
-    int most = service != null ? OriginService.MOST_BYTES : MOST_BYTES_IN_A_REPLY;
-    OriginRead part = range.toBuilder().setLength(Math.min(range.getLength(), most)).build();
-    if (service != null) {
-      return await(service.read(file, part, destination), deadline);
+  /** The attempts of one read. */
+  private final class Read implements OriginSearch.Call {
+    private final InodeId top;
+    private final InodeId file;
+    private final OriginRead range;
+    private final Destination destination;
+
+    /** This host's attempt, which the next one joins while it has not failed. */
+    private CompletableFuture<Reply> local = CompletableFuture.completedFuture(NO_ANSWER);
+
+    Read(InodeId top, InodeId file, OriginRead range, Destination destination) {
+      this.top = top;
+      this.file = file;
+      this.range = range;
+      this.destination = destination;
     }
-    Reply reply =
-        ask(host, top, OriginCall.newBuilder().setInode(file.value()).setRead(part), deadline);
-    if (reply.getErrno() == 0) {
-      ByteString bytes = reply.getValue();
-      if (bytes.isEmpty() || bytes.size() > part.getLength()) {
-        throw new FsException(Errno.EPROTO, bytes.size() + " bytes for " + part.getLength());
+
+    @Override
+    public Reply to(ClusterNode host, OriginSearch.Attempt attempt) {
+      Duration deadline = attempt.deadline();
+      OriginService service = serviceOf(host.id());
+      int most = service != null ? OriginService.MOST_BYTES : MOST_BYTES_IN_A_REPLY;
+      OriginRead part =
+          range.toBuilder()
+              .setLength(Math.min(range.getLength(), most))
+              .setSilenceMillis((int) attempt.silence().toMillis())
+              .setHasty(attempt.hasty())
+              .build();
+      if (service != null) {
+        if (local.getNow(Reply.getDefaultInstance()).getErrno() != 0) {
+          local = service.read(file, part, destination);
+        }
+        return await(local, deadline);
       }
-      destination.accept(bytes.toByteArray());
+      Reply reply =
+          ask(host, top, OriginCall.newBuilder().setInode(file.value()).setRead(part), deadline);
+      if (reply.getErrno() == 0) {
+        ByteString bytes = reply.getValue();
+        if (bytes.isEmpty() || bytes.size() > part.getLength()) {
+          throw new FsException(Errno.EPROTO, bytes.size() + " bytes for " + part.getLength());
+        }
+        destination.accept(bytes.toByteArray());
+      }
+      return reply;
     }
-    return reply;
   }
 
   private static <T> T whileCached(InodeId file, Supplier<T> call) {
@@ -215,7 +243,10 @@ public final class OriginClient implements Origins, AutoCloseable {
   /** Has a host begin to import the tree of a cache, unless it is at that already. */
   public Answer beginImport(InodeId top) {
     OriginCall.Builder call = OriginCall.newBuilder().setInode(top.value()).setRefresh(true);
-    return askAny(top, top, (host, deadline) -> ask(host, top, call, deadline), COMMAND);
+    // A slow bucket's check is awaited, or several hosts would begin to import it.
+    return recordOf(top).hasBucket()
+        ? askAny(top, top, (host, attempt) -> ask(host, top, call, BUCKET_COMMAND), BUCKET_COMMAND)
+        : askAny(top, top, (host, attempt) -> ask(host, top, call, attempt.deadline()), COMMAND);
   }
 
   /** Completes when all other hosts have answered, or have failed to. */
@@ -256,54 +287,35 @@ public final class OriginClient implements Origins, AutoCloseable {
         : CacheCounts.newBuilder().setUnreachable(reply.getDetail()).build();
   }
 
-  private Answer askAny(InodeId top, InodeId subject, Call call, @Nullable Duration limit) {
-    long start = environment.nanos();
-    for (Duration attempt = FIRST_ATTEMPT; true; attempt = doubled(attempt)) {
-      List<String> reasons = new ArrayList<>();
-      boolean mayAnswer = false;
-      for (ClusterNode host : hostsFor(top, subject)) {
-        Duration left = limit == null ? attempt : limit.minusNanos(environment.nanos() - start);
-        if (left.isNegative() || left.isZero()) {
-          mayAnswer = true;
-          break;
+  private Answer askAny(
+      InodeId top, InodeId subject, OriginSearch.Call call, @Nullable Duration limit) {
+    CacheRecord cache = recordOf(top);
+    OriginSearch search = new OriginSearch(environment, cache, call, limit);
+    try {
+      while (true) {
+        Answer answer =
+            search.round(
+                hostsFor(top, cache, subject),
+                host -> failedAt.put(new CacheAt(top, host.id()), environment.nanos()));
+        if (answer != null) {
+          return answer;
         }
-        Reply reply = call.to(host, shorter(attempt, left));
-        if (reply.getErrno() == 0) {
-          return new Answer(host, reply);
+        FsException failure = warned(top, search.failure(closed));
+        if (failure.errno() != Errno.ETIMEDOUT || search.isOverdue()) {
+          throw failure;
         }
-        Errno errno = Errno.of(reply.getErrno());
-        boolean silent = errno == Errno.EAGAIN || errno == Errno.ETIMEDOUT || errno == Errno.EIO;
-        if (!silent && errno != Errno.ENXIO) {
-          throw warned(top, new FsException(errno, reply.getDetail()));
-        }
-        failedAt.put(new CacheAt(top, host.id()), environment.nanos());
-        reasons.add(host.name() + ": " + reply.getDetail());
-        mayAnswer |= silent;
+        environment.sleep(OriginSearch.PAUSE);
+        cache = recordOf(top); // fails if the cache has been removed
       }
-      String origin = "the origin " + new CacheTree(metadata, top).record().getOrigin();
-      String why = reasons.isEmpty() ? "" : " (" + String.join("; ", reasons) + ")";
-      if (!mayAnswer || closed) {
-        throw warned(top, new FsException(Errno.ENXIO, "no host can read " + origin + why));
-      }
-      FsException late =
-          warned(top, new FsException(Errno.ETIMEDOUT, origin + " does not answer" + why));
-      if (limit != null && environment.nanos() - start >= limit.toNanos()) {
-        throw late;
-      }
-      pause();
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    } catch (FsException e) {
+      throw e.errno() == Errno.EINTR ? e : warned(top, e);
     }
-  }
-
-  private static Duration doubled(Duration attempt) {
-    return shorter(attempt.multipliedBy(2), LONGEST_ATTEMPT);
   }
 
   private static Duration longer(Duration one, Duration other) {
     return one.compareTo(other) > 0 ? one : other;
-  }
-
-  private static Duration shorter(Duration one, Duration other) {
-    return one.compareTo(other) < 0 ? one : other;
   }
 
   /** A program gets only the error's number, so the log has to name the origin. */
@@ -320,16 +332,19 @@ public final class OriginClient implements Origins, AutoCloseable {
   }
 
   /**
-   * This host, the others in an order that depends on the subject, and last those that have just
-   * failed.
+   * This host, the one that has added a bucket, the others in an order that depends on the subject,
+   * and last those that have just failed.
    */
-  private List<ClusterNode> hostsFor(InodeId top, InodeId subject) {
+  private List<ClusterNode> hostsFor(InodeId top, CacheRecord cache, InodeId subject) {
     List<ClusterNode> hosts = new ArrayList<>(metadata.recentNodes());
     hosts.removeIf(host -> !host.isLender());
     long seed = new SplittableRandom(subject.value()).nextLong();
     hosts.sort(
         Comparator.comparingLong(
             host -> new SplittableRandom(seed + host.id().value()).nextLong()));
+    if (cache.hasBucket()) {
+      hosts.sort(Comparator.comparing(host -> host.id().value() != cache.getHost()));
+    }
     List<ClusterNode> ordered = new ArrayList<>();
     List<ClusterNode> failed = new ArrayList<>();
     for (ClusterNode host : hosts) {
@@ -385,14 +400,6 @@ public final class OriginClient implements Origins, AutoCloseable {
             absent ->
                 new Peer(host.rpc(), transport.clientOf(host.id(), host.rpc(), host.readOnly())))
         .client;
-  }
-
-  private void pause() {
-    try {
-      environment.sleep(PAUSE);
-    } catch (InterruptedException e) {
-      throw interrupted(e);
-    }
   }
 
   private static FsException interrupted(InterruptedException e) {

@@ -253,6 +253,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     Attributes file = cached.attributes(inode);
     if (!file.hasOrigin()
         || range.getOffset() < 0
+        || range.getUntil() > file.size()
         || Integer.compareUnsigned(range.getLength(), MOST_BYTES) > 0
         || range.getOffset() > file.size() - range.getLength()) {
       throw new FsException(Errno.EINVAL, "the range is not within inode " + inode);
@@ -298,7 +299,8 @@ public final class OriginService implements RpcHandler, AutoCloseable {
               return Reply.getDefaultInstance();
             });
     return environment
-        .completeAfter(checked, PROBE, NO_ANSWER)
+        .completeAfter(
+            checked, PROBE, origin.isSlow(cache) ? Reply.getDefaultInstance() : NO_ANSWER)
         .exceptionally(OriginService::refusal)
         .thenApply(
             probe ->

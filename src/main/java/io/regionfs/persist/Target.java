@@ -56,6 +56,9 @@ public interface Target extends Closeable {
   @CanIgnoreReturnValue
   boolean create(String key, byte[] content) throws IOException;
 
+  /** Fails as the first {@link #create} would if the target cannot refuse a key that exists. */
+  default void requireExclusiveCreates() throws IOException {}
+
   /** Does nothing if there is no such key. */
   void delete(String key) throws IOException;
 

@@ -4,11 +4,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.bucket.MockBucket.Fault;
+import io.regionfs.threads.FlightWindow;
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -17,6 +27,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("slow")
 class BucketFaultsTest {
+  private static final Patience SHORT_AT_FIRST =
+      new Patience(Duration.ofMillis(250), 10, Duration.ofMinutes(1));
+
   private final MockBucket server = new MockBucket();
   private final Bucket bucket =
       new Bucket(
@@ -40,7 +53,8 @@ class BucketFaultsTest {
   @Test
   void aReadOutlastsRefusalsABrokenBodyAndAStall() throws IOException {
     server.faults.addAll(List.of(Fault.BUSY, Fault.BUSY, Fault.BROKEN_BODY, Fault.STALLED_BODY));
-    assertThat(bucket.read("a", null, 0, into).size()).isEqualTo(bytes.length);
+    assertThat(bucket.withPatience(SHORT_AT_FIRST).read("a", null, 0, into).size())
+        .isEqualTo(bytes.length);
     assertThat(into.array()).isEqualTo(bytes);
     assertThat(server.signature).contains("Credential=id/").endsWith("hidden");
   }
@@ -78,7 +92,7 @@ class BucketFaultsTest {
 
   @Test
   void aWebPageIsNoEmptyBucket() {
-    server.faults.add(Fault.WEB_PAGE);
+    server.faults.addAll(Collections.nCopies(Call.DOUBTFUL_ATTEMPTS, Fault.WEB_PAGE));
     assertThatThrownBy(() -> bucket.list("", null)).hasMessageContaining("no valid listing");
   }
 
@@ -89,5 +103,142 @@ class BucketFaultsTest {
     assertThatThrownBy(
             () -> new Endpoint("http://id:hidden@127.0.0.1", "x", false, Authorities.PUBLIC))
         .hasMessageNotContaining("hidden");
+  }
+
+  private void assertRead(Bucket from) throws IOException {
+    assertThat(from.read("a", null, 0, into).size()).isEqualTo(bytes.length);
+    assertThat(into.array()).isEqualTo(bytes);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "499,'',4",
+    "524,'',4",
+    "400,ThrottlingException,4",
+    "400,Unheard,2",
+    "403,'',2",
+    "404,'',2",
+    "200,'',2"
+  })
+  void anOddAnswerIsRepeated(int status, String code, int times) throws IOException {
+    AtomicInteger left = new AtomicInteger(times);
+    server.rule = call -> left.getAndDecrement() > 0 && server.refuse(call, status, code);
+    assertRead(bucket);
+  }
+
+  @Test
+  void patienceForTheFirstByteGrows() throws IOException {
+    server.rule =
+        call -> {
+          Thread.sleep(700);
+          return false;
+        };
+    assertRead(bucket.withPatience(SHORT_AT_FIRST));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "100,0,NO_RESULT",
+    "100,0,FLIPPED_BIT",
+    "8400000,0,NO_RESULT",
+    "8400000,1,NO_RESULT",
+    "8400000,1,FLIPPED_BIT",
+    "8400000,3,NO_RESULT"
+  })
+  void anUploadEndsOnlyWhenTheServerHasItsBytes(int size, int request, Fault fault)
+      throws IOException {
+    byte[] content = Arrays.copyOf(bytes, size);
+    server.faults.addAll(Collections.nCopies(request, Fault.NONE));
+    server.faults.add(fault);
+    bucket.upload(
+        "new", size, (part, position) -> part.put(content, (int) position, part.remaining()));
+    assertThat(Arrays.equals(server.objects.get("new"), content)).isTrue();
+    assertThat(server.faults).isEmpty();
+  }
+
+  @Test
+  void anUploadThatTheServerHasForgottenFails() {
+    server.rule =
+        call ->
+            call.getRequestMethod().equals("POST")
+                && String.valueOf(call.getRequestURI()).contains("uploadId")
+                && server.refuse(call, 404, "NoSuchUpload");
+    assertThatThrownBy(() -> bucket.upload("new", 8_400_000, (part, position) -> {}))
+        .hasMessageContaining("lacks it after its upload");
+  }
+
+  @Test
+  void aCompressedObjectIsReadAsItIsStored() throws IOException {
+    server.rule =
+        call -> {
+          call.getResponseHeaders().set("ETag", "other");
+          call.getResponseHeaders().set("Expires", "never");
+          call.getResponseHeaders().set("x-goog-stored-content-encoding", "gzip");
+          if (!call.getRequestHeaders().containsKey("Accept-Encoding")) {
+            return MockBucket.send(call, 200, "unpacked");
+          }
+          call.getResponseHeaders().set("Content-Encoding", "gzip");
+          return false;
+        };
+    assertRead(bucket);
+    assertThat(server.signature).doesNotContain("accept-encoding");
+  }
+
+  @Test
+  void aStreamAsksForLargeRangesAlsoWhenOthersFillTheWindow() throws IOException {
+    byte[] large = new byte[(32 << 20) + 5];
+    new Random(2).nextBytes(large);
+    server.objects.put("large", large);
+    RangesAhead full = new RangesAhead(FlightWindow.ofHost(1, () -> 0), () -> 0);
+    try (InputStream ahead = bucket.open("large");
+        InputStream plain = new ObjectStream(bucket, "large", ForkJoinPool.commonPool(), full)) {
+      assertThat(Arrays.mismatch(ahead.readAllBytes(), large)).isEqualTo(-1);
+      assertThat(Arrays.mismatch(plain.readAllBytes(), large)).isEqualTo(-1);
+    }
+    assertThat(server.gets).containsOnly(16 << 20, 5);
+  }
+
+  @Test
+  void aProxyGetsTheWholeUrlAndOnlyItsOwnPassword() throws IOException {
+    String proxy = server.endpoint().url();
+    Endpoint behind =
+        new Endpoint("http://127.0.0.1:1", "test-1", false, Authorities.PUBLIC, proxy, true);
+    AccessKeys keys =
+        new AccessKeys(
+            "id", "secret", "", List.of("other:x@127.0.0.1:2", proxy.replace("//", "//u:p%40@")));
+    Set<String> seen = ConcurrentHashMap.newKeySet();
+    server.rule =
+        call -> {
+          seen.add(call.getRequestURI().toString());
+          Stream.of("Host", "Proxy-Authorization", "x-amz-request-payer")
+              .forEach(name -> seen.add(String.valueOf(call.getRequestHeaders().getFirst(name))));
+          return false;
+        };
+    try (Bucket far = new Bucket(bucket.address(), behind, () -> keys)) {
+      assertRead(far);
+    }
+    assertThat(seen)
+        .containsOnly("http://127.0.0.1:1/data/a", "127.0.0.1:1", "Basic dTpwQA==", "requester");
+  }
+
+  @Test
+  void failedAttemptsTurnToTheNextAddressOnce() throws IOException {
+    InetAddress one = InetAddress.getByAddress(new byte[] {127, 0, 0, 1});
+    InetAddress two = InetAddress.getByAddress(new byte[] {127, 0, 0, 2});
+    Connections connections = new Connections();
+    InetAddress dead = connections.choose(one, two);
+    int way = connections.way();
+    connections.onFailure(way);
+    connections.onFailure(way);
+    assertThat(connections.choose(two, one)).isNotEqualTo(dead);
+  }
+
+  @Test
+  void namesOfTenantsAndDirectoryBucketsAreKnown() {
+    assertThat(BucketAddress.parse("s3://lab:data/set").bucket()).isEqualTo("lab:data");
+    assertThatThrownBy(() -> BucketAddress.parse("s3://host:9000/data"))
+        .hasMessageContaining("--endpoint-url");
+    assertThat(BucketAddress.parse("s3://a--b--usw2-az1--x-s3").amazonService())
+        .isEqualTo("s3express-usw2-az1");
   }
 }

@@ -1,7 +1,9 @@
 package io.regionfs.bucket;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -15,13 +17,17 @@ import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import software.amazon.awssdk.utils.Md5Utils;
 
 /**
- * Lists and serves objects on the loopback address, with faults and keys that real servers lack.
+ * Lists, serves and stores objects on the loopback address, with faults and keys that real servers
+ * lack.
  */
 public final class MockBucket implements AutoCloseable {
   /** What happens to one request. */
@@ -33,8 +39,23 @@ public final class MockBucket implements AutoCloseable {
     NO_RANGES,
     WEB_PAGE,
     SKEWED_CLOCK,
-    EXPIRED_TOKEN
+    EXPIRED_TOKEN,
+    /** "200 OK" alone. */
+    NO_RESULT,
+    FLIPPED_BIT
   }
+
+  /** Sees each request first, and may wait. Returns whether it has dealt with it. */
+  @FunctionalInterface
+  public interface Rule {
+    boolean answers(HttpExchange call) throws IOException, InterruptedException;
+  }
+
+  public volatile Rule rule = call -> false;
+  public volatile boolean honoursConditions = true;
+
+  /** The lengths that GETs have asked for, within their objects. */
+  public final Queue<Integer> gets = new ConcurrentLinkedQueue<>();
 
   public final NavigableMap<String, byte[]> objects = new ConcurrentSkipListMap<>();
   public final Queue<Fault> faults = new ConcurrentLinkedQueue<>();
@@ -44,11 +65,14 @@ public final class MockBucket implements AutoCloseable {
   /** The headers Authorization and X-Amz-Security-Token of the last request. */
   public volatile String signature = "";
 
+  private final NavigableMap<Integer, byte[]> parts = new ConcurrentSkipListMap<>();
+  private final ExecutorService threads = Executors.newCachedThreadPool();
   private final HttpServer server =
       HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 256);
 
   public MockBucket() throws IOException {
     server.createContext("/", this::answer);
+    server.setExecutor(threads);
     server.start();
   }
 
@@ -62,19 +86,81 @@ public final class MockBucket implements AutoCloseable {
         call.getRequestHeaders().getFirst("Authorization")
             + " "
             + call.getRequestHeaders().getFirst("X-Amz-Security-Token");
+    byte[] body = call.getRequestBody().readAllBytes();
+    try {
+      if (rule.answers(call)) {
+        return;
+      }
+    } catch (InterruptedException closed) {
+      return;
+    }
     Fault fault = Objects.requireNonNullElse(faults.poll(), Fault.NONE);
     switch (fault) {
       case BUSY -> refuse(call, 503, "SlowDown");
       case SKEWED_CLOCK -> refuse(call, 403, "RequestTimeTooSkewed");
       case EXPIRED_TOKEN -> refuse(call, 400, "ExpiredToken");
       case WEB_PAGE -> send(call, 200, "<html><body>Welcome</body></html>");
+      case NO_RESULT -> send(call, 200, "");
       default -> {
-        if (call.getRequestURI().getRawQuery() == null) {
+        if (fault == Fault.FLIPPED_BIT) {
+          body[0] ^= 1;
+        }
+        if (!call.getRequestMethod().equals("GET")) {
+          change(call, body);
+        } else if (call.getRequestURI().getRawQuery() == null) {
           get(call, fault);
         } else {
           list(call);
         }
       }
+    }
+  }
+
+  private static String keyOf(HttpExchange call) {
+    return call.getRequestURI().getPath().split("/", 3)[2];
+  }
+
+  private void change(HttpExchange call, byte[] body) throws IOException {
+    String query = String.valueOf(call.getRequestURI().getQuery());
+    switch (call.getRequestMethod()) {
+      case "PUT" -> put(call, body, query.contains("partNumber"));
+      case "POST" -> {
+        if (query.contains("uploadId")) {
+          ByteArrayOutputStream whole = new ByteArrayOutputStream();
+          parts.values().forEach(whole::writeBytes);
+          objects.put(keyOf(call), whole.toByteArray());
+        }
+        send(call, 200, tag("Result", tag("UploadId", 1) + tag("ETag", 1)));
+      }
+      case "HEAD" -> {
+        byte[] bytes = objects.get(keyOf(call));
+        call.getResponseHeaders()
+            .set("Content-Length", String.valueOf(bytes == null ? 0 : bytes.length));
+        send(call, bytes == null ? 404 : 200, "");
+      }
+      default -> {
+        objects.remove(keyOf(call));
+        send(call, 204, "");
+      }
+    }
+  }
+
+  private void put(HttpExchange call, byte[] body, boolean isPart) throws IOException {
+    String md5 = call.getRequestHeaders().getFirst("Content-MD5");
+    if (md5 != null && !md5.equals(Md5Utils.md5AsBase64(body))) {
+      refuse(call, 400, "BadDigest");
+    } else if (honoursConditions
+        && call.getRequestHeaders().containsKey("If-None-Match")
+        && objects.containsKey(keyOf(call))) {
+      refuse(call, 412, "PreconditionFailed");
+    } else {
+      if (isPart) {
+        parts.put(Integer.valueOf(parameter(call, "partNumber")), body);
+      } else {
+        objects.put(keyOf(call), body);
+      }
+      call.getResponseHeaders().set("ETag", etag(body));
+      send(call, 200, "");
     }
   }
 
@@ -108,7 +194,7 @@ public final class MockBucket implements AutoCloseable {
   }
 
   private void get(HttpExchange call, Fault fault) throws IOException {
-    byte[] bytes = objects.get(call.getRequestURI().getPath().split("/", 3)[2]);
+    byte[] bytes = objects.get(keyOf(call));
     if (bytes == null) {
       refuse(call, 404, "NoSuchKey");
       return;
@@ -122,6 +208,7 @@ public final class MockBucket implements AutoCloseable {
       call.getResponseHeaders()
           .set("Content-Range", "bytes " + first + "-" + (end - 1) + "/" + bytes.length);
     }
+    gets.add(end - first);
     call.sendResponseHeaders(whole ? 200 : 206, end - first);
     int count = fault == Fault.NONE || whole ? end - first : (end - first) / 2;
     sentBytes.addAndGet(count);
@@ -140,18 +227,25 @@ public final class MockBucket implements AutoCloseable {
     return "<" + name + ">" + content + "</" + name + ">";
   }
 
-  private void refuse(HttpExchange call, int status, String code) throws IOException {
-    send(call, status, tag("Error", tag("Code", code) + tag("Message", signature)));
+  /** Returns true, for a {@link Rule}. */
+  @CanIgnoreReturnValue
+  public boolean refuse(HttpExchange call, int status, String code) throws IOException {
+    return send(call, status, tag("Error", tag("Code", code) + tag("Message", signature)));
   }
 
-  private static void send(HttpExchange call, int status, String body) throws IOException {
-    call.sendResponseHeaders(status, body.length());
-    call.getResponseBody().write(body.getBytes(StandardCharsets.US_ASCII));
+  @CanIgnoreReturnValue
+  static boolean send(HttpExchange call, int status, String body) throws IOException {
+    call.sendResponseHeaders(status, body.isEmpty() ? -1 : body.length());
+    if (!body.isEmpty()) {
+      call.getResponseBody().write(body.getBytes(StandardCharsets.US_ASCII));
+    }
     call.close();
+    return true;
   }
 
   @Override
   public void close() {
     server.stop(0);
+    threads.shutdownNow();
   }
 }

@@ -111,6 +111,7 @@ public final class S3Server implements AutoCloseable {
     all.put("AWS_ACCESS_KEY_ID", keys.id());
     all.put("AWS_SECRET_ACCESS_KEY", keys.secret());
     all.put("AWS_CA_BUNDLE", tls ? certificate().toString() : "");
+    all.put("no_proxy", "*");
     all.put("AWS_EC2_METADATA_DISABLED", "true");
     List.of("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE")
         .forEach(name -> all.put(name, "/dev/null"));
@@ -122,7 +123,8 @@ public final class S3Server implements AutoCloseable {
   /** Returns a client, which closes with the server. */
   public Bucket createBucket(String name) throws IOException {
     Bucket bucket = open("s3://" + name);
-    var unused = bucket.call("", client -> client.createBucket(create -> create.bucket(name)));
+    var unused =
+        bucket.call("", (client, watched) -> client.createBucket(create -> create.bucket(name)));
     return bucket;
   }
 
@@ -173,7 +175,7 @@ public final class S3Server implements AutoCloseable {
             .redirectOutput(directory.resolve("log").toFile())
             .start();
     try {
-      var unused = open("s3://any").call("", client -> client.listBuckets());
+      var unused = open("s3://any").call("", (client, watched) -> client.listBuckets());
     } catch (IOException e) {
       kill();
       throw new IOException(Files.readString(directory.resolve("log")), e);

@@ -214,8 +214,8 @@ class BucketCacheIT {
       assertThat(Files.getAttribute(second.resolve("c/large"), "unix:mode")).isEqualTo(0100644);
 
       mock.objects.remove("large");
-      mock.faults.addAll(
-          List.of(Fault.NONE, Fault.NONE, Fault.WEB_PAGE)); // a check, then two pages
+      mock.faults.addAll(List.of(Fault.NONE, Fault.NONE)); // a check, and the first page
+      mock.faults.addAll(Collections.nCopies(3, Fault.WEB_PAGE));
       assertThat(cache("refresh", first.resolve("c")).err()).contains("no valid listing");
       assertThat(first.resolve("c/large")).exists();
       assertThat(first.resolve("c/small/999")).exists();
@@ -227,6 +227,22 @@ class BucketCacheIT {
           .contains("no keys");
       assertThat(cache("add", "--no-sign-request", "s3://data/typo", first.resolve("d")).err())
           .contains("no key begins with s3://data/typo/");
+    }
+  }
+
+  @Test
+  void sequentialReadersMakeLargeRequestsWhicheverHostLoads() throws Exception {
+    try (MockBucket mock = new MockBucket()) {
+      int files = 5;
+      IntStream.range(0, files).forEach(i -> mock.objects.put("shard-" + i, bytes));
+      mountBoth();
+      variables.put("AWS_ENDPOINT_URL", mock.endpoint().url());
+      cache("add", "s3://data", first.resolve("c")).succeeded();
+      for (int i = 0; i < files; i++) {
+        assertRead(second.resolve("c/shard-" + i));
+      }
+      assertThat(mock.gets).filteredOn(length -> length > 4 << 20).hasSizeGreaterThan(files / 2);
+      assertThat(mock.sentBytes.get()).isLessThan(files * (bytes.length * 11L / 10));
     }
   }
 }

@@ -2,6 +2,7 @@ package io.regionfs.persist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.fail;
 
 import io.regionfs.bucket.Bucket;
 import io.regionfs.bucket.S3Server;
@@ -40,7 +41,7 @@ class BucketTargetTest extends TargetContract {
   @Override
   Target newTarget() throws IOException {
     targets++;
-    return new BucketTarget(bucket());
+    return new BucketTarget(bucket(), false, warning -> fail(warning));
   }
 
   private Bucket bucket() throws IOException {

@@ -9,12 +9,13 @@ import io.regionfs.bucket.UserProfile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** How to reach a bucket. The options have the names of the AWS command line. */
-public final class BucketOptions {
+public class BucketOptions {
   @Option(
       names = "--endpoint-url",
       paramLabel = "URL",
@@ -44,6 +45,29 @@ public final class BucketOptions {
   @Option(names = "--no-sign-request", description = "Use a public bucket without credentials.")
   private boolean unsigned;
 
+  @Option(
+      names = "--addressing-style",
+      paramLabel = "STYLE",
+      description =
+          "'virtual' puts the bucket into the host name, 'path' into the path. Default: the profile's, or 'path' with an endpoint.")
+  private @Nullable Style style;
+
+  @Option(
+      names = "--request-payer",
+      paramLabel = "requester",
+      description = "Agree to pay for the requests to a bucket that demands it.")
+  private @Nullable Payer payer;
+
+  enum Style {
+    AUTO,
+    PATH,
+    VIRTUAL
+  }
+
+  enum Payer {
+    REQUESTER
+  }
+
   /**
    * What the options, the variables and the profile say together.
    *
@@ -53,10 +77,18 @@ public final class BucketOptions {
 
   public Access resolve() throws BucketException {
     UserProfile user = new UserProfile(profile);
-    return new Access(
-        user.endpoint(url, region, caBundle),
-        unsigned ? () -> AccessKeys.NONE : user,
-        region == null);
+    Endpoint endpoint =
+        user.endpoint(new UserProfile.Options(url, region, caBundle, styleName(), payer != null));
+    AccessKeys.Source anonymous = endpoint.hasProxy() ? user.unsigned() : () -> AccessKeys.NONE;
+    return new Access(endpoint, unsigned ? anonymous : user, region == null);
+  }
+
+  private @Nullable String styleName() {
+    return style == null ? null : style.name().toLowerCase(Locale.ROOT);
+  }
+
+  public boolean isSingleWriter() {
+    return false;
   }
 
   /** A client with the credentials of this process's user, which it renews. */
@@ -86,6 +118,8 @@ public final class BucketOptions {
             region == null ? "" : "--region=" + region,
             profile == null ? "" : "--profile=" + profile,
             caBundle == null ? "" : "--ca-bundle=" + caBundle.toAbsolutePath(),
+            style == null ? "" : "--addressing-style=" + styleName(),
+            payer == null ? "" : "--request-payer=requester",
             unsigned ? "--no-sign-request" : "")
         .filter(word -> !word.isEmpty())
         .toList();

@@ -2,7 +2,7 @@ package io.regionfs.cli.persist;
 
 import io.regionfs.admin.Json;
 import io.regionfs.archive.Exclusions;
-import io.regionfs.cli.bucket.BucketOptions;
+import io.regionfs.cli.bucket.BucketWriteOptions;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.UserInput;
 import io.regionfs.persist.Persister;
@@ -100,7 +100,7 @@ public final class PersistCommand implements Callable<Integer> {
   @Option(names = "--json", description = "Print one JSON object for each generation.")
   private boolean json;
 
-  @Mixin private final BucketOptions buckets = new BucketOptions();
+  @Mixin private final BucketWriteOptions buckets = new BucketWriteOptions();
 
   @Parameters(index = "0", paramLabel = "DIR", description = "The directory to persist.")
   private Path directory = Path.of("");

@@ -46,7 +46,11 @@ public final class Targets {
       throws IOException {
     try {
       if (BucketAddress.isOne(text)) {
-        return new BucketTarget(buckets.open(BucketAddress.parse(text)));
+        return new BucketTarget(
+            buckets.open(BucketAddress.parse(text)),
+            buckets.isSingleWriter(),
+            warning ->
+                command.commandLine().getErr().println(command.qualifiedName() + ": " + warning));
       }
       if (isUrl(text)) {
         throw new IllegalArgumentException(

@@ -3,6 +3,7 @@ package io.regionfs.cli.up;
 import io.regionfs.admin.Program;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.cli.bucket.BucketOptions;
+import io.regionfs.cli.bucket.BucketWriteOptions;
 import io.regionfs.cli.persist.Schedule;
 import io.regionfs.cli.persist.Targets;
 import io.regionfs.model.UserInput;
@@ -68,7 +69,7 @@ final class PersistOptions {
           "Give up so much of the job's work to load a quiet generation. 0: load the newest. Default: 15m.")
   private @Nullable String fallback;
 
-  @Mixin private final BucketOptions buckets = new BucketOptions();
+  @Mixin private final BucketWriteOptions buckets = new BucketWriteOptions();
 
   /**
    * @param targets by directory

@@ -68,6 +68,7 @@ final class PersistedDirectories implements AutoCloseable {
       Schedule schedule = new Schedule(pair.getKey(), target, plan.options(), output);
       directories.add(new Directory(pair.getKey(), target, schedule));
       var unused = Generation.numbers(target);
+      target.requireExclusiveCreates();
     }
   }
 

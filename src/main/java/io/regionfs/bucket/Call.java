@@ -1,0 +1,160 @@
+package io.regionfs.bucket;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The attempts of one request. An attempt is awaited while its bytes move, and is repeated unless
+ * its failure is known to be final. For one thread at a time.
+ */
+final class Call<T> implements AutoCloseable {
+  private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+  private static final long FIRST_PAUSE_MILLIS = 50;
+  private static final long LONGEST_PAUSE_MILLIS = 2000;
+
+  /** A doubtful failure is final when it has come so often. */
+  static final int DOUBTFUL_ATTEMPTS = 3;
+
+  private final Requests requests;
+  private final Requests.Request<T> request;
+  private final Failures failures;
+  private final Patience patience;
+  private @Nullable Attempt attempt;
+  private Streak streak = new Streak();
+  private long silenceNanos;
+
+  /** The failures since an attempt last brought bytes that are kept. */
+  private static final class Streak {
+    int silent;
+    int doubtful;
+    @Nullable Long sinceNanos;
+    long pauseMillis = FIRST_PAUSE_MILLIS;
+  }
+
+  Call(Requests requests, Requests.Request<T> request, Failures failures, Patience patience) {
+    this.requests = requests;
+    this.request = request;
+    this.failures = failures;
+    this.patience = patience;
+    this.silenceNanos = Math.max(patience.silence().toNanos(), 2 * requests.usualSilenceNanos());
+  }
+
+  T await() throws IOException {
+    while (true) {
+      T result = await(Duration.ZERO);
+      if (result != null) {
+        return result;
+      }
+    }
+  }
+
+  /** Returns null after about this time, and leaves the attempt running. */
+  @Nullable T await(Duration time) throws IOException {
+    long start = System.nanoTime();
+    try {
+      T result;
+      do {
+        result = step();
+      } while (result == null && System.nanoTime() - start < time.toNanos());
+      return result;
+    } catch (InterruptedException e) {
+      throw Requests.interrupted();
+    }
+  }
+
+  private @Nullable T step() throws BucketException, InterruptedException {
+    Attempt current = attempt != null ? attempt : new Attempt();
+    attempt = current;
+    try {
+      T result = current.answer.get(LOOK_NANOS, TimeUnit.NANOSECONDS);
+      attempt = null;
+      requests.onAnswer(current.longestSilenceNanos);
+      return request.checked(result);
+    } catch (TimeoutException e) {
+      if (current.measureSilence() >= silenceNanos) {
+        onSilence(current);
+      }
+    } catch (ExecutionException | BucketException e) {
+      onFailure(current, failures.of(e));
+    }
+    return null;
+  }
+
+  private void onSilence(Attempt silent) throws BucketException {
+    requests.connections().onFailure(silent.way);
+    if (!abandon(silent) && ++streak.silent >= patience.silentAttempts()) {
+      long seconds = TimeUnit.NANOSECONDS.toSeconds(silenceNanos);
+      throw failures.of(new TimeoutException("silent for " + seconds + " s"));
+    }
+    silenceNanos *= 2;
+  }
+
+  private void onFailure(Attempt failed, BucketException failure)
+      throws BucketException, InterruptedException {
+    if (!abandon(failed) && failure.kind().isTransient()) {
+      requests.connections().onFailure(failed.way);
+    }
+    long now = System.nanoTime();
+    long since = streak.sinceNanos != null ? streak.sinceNanos : now;
+    streak.sinceNanos = since;
+    boolean repeats =
+        failure.isDoubtful()
+            ? ++streak.doubtful < DOUBTFUL_ATTEMPTS && !patience.retrying().isZero()
+            : failure.kind().isTransient() && now - since < patience.retrying().toNanos();
+    if (!repeats) {
+      throw failure;
+    }
+    Thread.sleep(ThreadLocalRandom.current().nextLong(streak.pauseMillis / 2, streak.pauseMillis));
+    streak.pauseMillis = Math.min(2 * streak.pauseMillis, LONGEST_PAUSE_MILLIS);
+  }
+
+  /** Returns whether the attempt has brought bytes that are kept. */
+  private boolean abandon(Attempt failed) {
+    close();
+    if (request.keptBytes() > failed.keptBefore) {
+      streak = new Streak();
+      return true;
+    }
+
+    return false;
+  }
+
+  /** Ends a running attempt. */
+  @Override
+  public void close() {
+    if (attempt != null) {
+      attempt.answer.cancel(true);
+      attempt = null;
+      request.abort();
+    }
+  }
+
+  private final class Attempt {
+    private final int way = requests.connections().way();
+    private final long keptBefore = request.keptBytes();
+    private final AtomicLong received = new AtomicLong();
+    private final CompletableFuture<T> answer = requests.send(request, received);
+    private long progress = request.progress();
+    private long movedNanos = System.nanoTime();
+    private long longestSilenceNanos;
+
+    /** Returns for how many nanoseconds no byte has moved. */
+    long measureSilence() {
+      long now = System.nanoTime();
+      long before = progress;
+      progress = received.get() + request.progress();
+      if (progress != before) {
+        movedNanos = now;
+      }
+      longestSilenceNanos = Math.max(longestSilenceNanos, now - movedNanos);
+      return now - movedNanos;
+    }
+  }
+}

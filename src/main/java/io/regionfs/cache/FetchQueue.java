@@ -1,0 +1,104 @@
+package io.regionfs.cache;
+
+import static io.regionfs.store.CachedReplica.PIECE_BYTES;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.threads.FlightWindow;
+import io.regionfs.threads.FlightWindow.Flight;
+import io.regionfs.threads.Workers;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.function.Consumer;
+import java.util.function.IntSupplier;
+
+/**
+ * Runs the background streams of the files of one source in turn, as far as its window allows. Safe
+ * for use by many threads; its monitor comes after that of a {@link Fetch}.
+ */
+final class FetchQueue {
+  private final Workers threads;
+  private final FlightWindow window;
+  private final int batchPieces;
+  private final IntSupplier streams;
+
+  @GuardedBy("this")
+  private final Queue<Consumer<Flight>> waiting = new ArrayDeque<>();
+
+  private FetchQueue(Workers threads, FlightWindow window, int batchPieces, IntSupplier streams) {
+    this.threads = threads;
+    this.window = window;
+    this.batchPieces = batchPieces;
+    this.streams = streams;
+  }
+
+  static FetchQueue ofPieces(Workers threads, int streams) {
+    return new FetchQueue(threads, FlightWindow.unlimited(), 1, () -> streams);
+  }
+
+  static FetchQueue ofBucket(Workers threads, FlightWindow window) {
+    return new FetchQueue(
+        threads,
+        window,
+        FlightWindow.REQUEST_BYTES / PIECE_BYTES,
+        () -> (int) (window.bytes() / FlightWindow.REQUEST_BYTES));
+  }
+
+  /** Whether one request to the source can bring a <i>batch</i> of several adjacent pieces. */
+  boolean hasBatches() {
+    return batchPieces > 1;
+  }
+
+  /** The piece before which a batch ends at the latest. All hosts have the same bounds. */
+  int batchEnd(int piece) {
+    return (piece / batchPieces + 1) * batchPieces;
+  }
+
+  /** How many batches of one file are fetched ahead at once. */
+  int streams() {
+    return streams.getAsInt();
+  }
+
+  /** So much of a file may await its fetch, so that no stream runs dry. */
+  long mostBytesAhead() {
+    return (long) streams() * Math.max(4, 2 * batchPieces) * PIECE_BYTES;
+  }
+
+  /** The task gets room for a whole batch. It is dropped if this node is leaving. */
+  synchronized void submit(Consumer<Flight> stream) {
+    waiting.add(stream);
+    dispatch();
+  }
+
+  /** Runs a task that somebody waits for in this thread, also beyond the window. */
+  void runNow(Consumer<Flight> task) {
+    run(task, window.begin(0));
+  }
+
+  void onArrived(int bytes) {
+    window.onArrived(bytes);
+  }
+
+  /** The task needs only so many pieces of room. */
+  void resize(Flight flight, int pieces) {
+    flight.resize((long) pieces * PIECE_BYTES);
+    dispatch();
+  }
+
+  private void run(Consumer<Flight> task, Flight flight) {
+    try {
+      task.accept(flight);
+    } finally {
+      flight.end();
+      dispatch();
+    }
+  }
+
+  private synchronized void dispatch() {
+    long bytes = (long) batchPieces * PIECE_BYTES;
+    while (!waiting.isEmpty() && window.hasRoom(bytes)) {
+      Consumer<Flight> stream = waiting.remove();
+      Flight flight = window.begin(bytes);
+      threads.executeUnlessClosed(() -> run(stream, flight));
+    }
+  }
+}

@@ -1,0 +1,114 @@
+package io.regionfs.origin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.bucket.AccessKeys;
+import io.regionfs.bucket.MockBucket;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.Memory;
+import io.regionfs.proto.CacheRecord;
+import io.regionfs.proto.OriginRead;
+import io.regionfs.testing.Polling;
+import io.regionfs.threads.SystemEnvironment;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import java.util.Random;
+import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("slow")
+class BucketDownloadsTest {
+  private static final int STEP = 1 << 20;
+
+  private final MockBucket server = new MockBucket();
+  private final byte[] bytes = new byte[4 * STEP];
+  private final byte[] got = new byte[bytes.length];
+  private final CacheRecord cache;
+  private final BucketOrigin origin;
+  private final Origin.File file;
+
+  BucketDownloadsTest() throws IOException {
+    new Random(1).nextBytes(bytes);
+    server.objects.put("a", bytes);
+    CacheRecord.Builder record = CacheRecord.newBuilder().setOrigin("s3://data");
+    record.getBucketBuilder().setUrl(server.endpoint().url()).setRegion("test-1").setProxy("");
+    cache = record.build();
+    origin =
+        new BucketOrigin(
+            SystemEnvironment.ofProcess(), cache, () -> new AccessKeys("id", "secret", ""));
+    OriginTree tree = origin.tree(cache);
+    tree.load("a");
+    file =
+        new Origin.File(
+            InodeId.ROOT,
+            "a",
+            Version.of(
+                Objects.requireNonNull(tree.find("", List.of("a"), any -> true).get("a")).stat()));
+  }
+
+  @AfterEach
+  void close() {
+    origin.close();
+    server.close();
+  }
+
+  /** Returns the errno, or 0. */
+  private int read(int offset, boolean hasty) {
+    OriginRead range =
+        OriginRead.newBuilder()
+            .setOffset(offset)
+            .setLength(STEP)
+            .setUntil(bytes.length)
+            .setSilenceMillis(600_000)
+            .setHasty(hasty)
+            .build();
+    try {
+      assertThat(
+              origin.read(
+                  cache, file, range, (address, count) -> Memory.get(address, got, offset, count)))
+          .isTrue();
+      return 0;
+    } catch (FsException e) {
+      return e.errno().code();
+    }
+  }
+
+  @Test
+  void repeatedAndFollowingCallsShareOneRequest() throws Exception {
+    CountDownLatch answer = new CountDownLatch(1);
+    server.rule =
+        call -> {
+          answer.await();
+          return false;
+        };
+    assertThat(List.of(read(0, true), read(0, true))).containsOnly(Errno.EBUSY.code());
+    answer.countDown();
+    for (int offset : List.of(0, STEP, 2 * STEP, 3 * STEP)) {
+      Polling.awaitPassed(() -> assertThat(read(offset, true)).isZero());
+    }
+    assertThat(got).isEqualTo(bytes);
+    assertThat(server.gets).containsExactly(bytes.length);
+  }
+
+  @Test
+  void afterAFailureOnlyAProbeAndCallersWithoutAnotherHostWait() throws Exception {
+    server.rule = call -> server.refuse(call, 503, "SlowDown");
+    assertThatThrownBy(() -> origin.check(cache)).hasMessageContaining("SlowDown");
+    CountDownLatch answer = new CountDownLatch(1);
+    server.rule =
+        call -> {
+          answer.await();
+          return false;
+        };
+    assertThat(read(0, true)).isEqualTo(Errno.EAGAIN.code());
+    assertThat(read(STEP, false)).isEqualTo(Errno.EBUSY.code());
+    answer.countDown();
+    Polling.awaitPassed(() -> assertThat(read(0, true)).isZero());
+  }
+}
