@@ -70,10 +70,10 @@ final class PagedDirectory implements OpenDirectory {
    * Offers the entries of the page after a position. Returns false if the receiver wants no more.
    */
   private static boolean offer(Page page, long position, Receiver receiver) {
-    for (Entry entry : page.page.entries()) {
-      if (entry.cookie() > position
-          && !receiver.entry(
-              entry.name().bytes(), entry.inode(), entry.type(), entry.cookie() + DOT_DOT)) {
+    List<Entry> entries = page.page.entries();
+    for (Entry entry : entries.subList(page.firstAfter(position), entries.size())) {
+      if (!receiver.entry(
+          entry.name().bytes(), entry.inode(), entry.type(), entry.cookie() + DOT_DOT)) {
         return false;
       }
     }
@@ -120,6 +120,20 @@ final class PagedDirectory implements OpenDirectory {
       return page.entries().isEmpty()
           ? after
           : page.entries().get(page.entries().size() - 1).cookie();
+    }
+
+    /** The index of the first entry with a larger cookie. */
+    int firstAfter(long position) {
+      int low = 0;
+      for (int high = page.entries().size(); low < high; ) {
+        int middle = (low + high) >>> 1;
+        if (page.entries().get(middle).cookie() > position) {
+          high = middle;
+        } else {
+          low = middle + 1;
+        }
+      }
+      return low;
     }
 
     /** Whether this page has the next entry after the position, or shows that there is none. */

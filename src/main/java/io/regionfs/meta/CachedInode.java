@@ -72,6 +72,9 @@ final class CachedInode {
   /** Pages of the listing, by the cookie after which they start. */
   private volatile @Nullable ConcurrentHashMap<Long, DirectoryPage> pages;
 
+  /** Those of the pages whose names are not in {@link #names}. */
+  private volatile List<PackedPage> packed = List.of();
+
   /** Whether the inode was used since the eviction last looked at it. */
   private volatile boolean used;
 
@@ -146,8 +149,28 @@ final class CachedInode {
     boolean complete = namesComplete;
     ConcurrentHashMap<Name, InodeId> known = names;
     InodeId child = known == null ? null : known.get(name);
+    child = child != null ? child : packedChild(name);
     NameFilters.Filter all = filter;
     return child == null && (complete || (all != null && all.lacks(name))) ? NO_SUCH_NAME : child;
+  }
+
+  private @Nullable InodeId packedChild(Name name) {
+    for (PackedPage page : packed) {
+      int index = page.find(name);
+      if (index != PackedPage.ABSENT) {
+        return new InodeId(page.inode(index));
+      }
+    }
+    return null;
+  }
+
+  private int knownNames() {
+    ConcurrentHashMap<Name, InodeId> known = names;
+    int count = known == null ? 0 : known.size();
+    for (PackedPage page : packed) {
+      count += page.size();
+    }
+    return count;
   }
 
   NameFilters.@Nullable Filter filter() {
@@ -258,12 +281,36 @@ final class CachedInode {
       pages = known;
     }
     DirectoryPage before = known.put(afterCookie, page);
-    weight += page.entries().size() - (before == null ? 0 : before.entries().size());
+    weight += weight(page) - (before == null ? 0 : weight(before));
     onListed(page);
-    page.entries().forEach(entry -> putChild(entry.name(), entry.inode()));
+    if (!(page.entries() instanceof PackedPage)) {
+      putChildren(page, 0);
+    }
+    if (before != null && before.entries() instanceof PackedPage) {
+      putChildren(before, page.entries().size()); // the new page may end sooner
+    }
+    packed =
+        known.values().stream()
+            .map(DirectoryPage::entries)
+            .filter(PackedPage.class::isInstance)
+            .map(PackedPage.class::cast)
+            .toList();
     if (page.last()) {
       namesComplete = namesComplete || isChain(known);
     }
+  }
+
+  private void putChildren(DirectoryPage page, int first) {
+    for (int i = first; i < page.entries().size(); i++) {
+      Metadata.Entry entry = page.entries().get(i);
+      putChild(entry.name(), entry.inode());
+    }
+  }
+
+  private static int weight(DirectoryPage page) {
+    return page.entries() instanceof PackedPage entries
+        ? (int) (entries.heapBytes() / BYTES_PER_WEIGHT)
+        : page.entries().size();
   }
 
   void onListed(DirectoryPage page) {
@@ -276,10 +323,7 @@ final class CachedInode {
    * page once. Returns the cookie of the page that is due, or 0.
    */
   long pageWorthLeasing() {
-    ConcurrentHashMap<Name, InodeId> known = names;
-    return known != null && known.size() >= MOST_LISTED_AHEAD && misses >= MISSES_PER_PAGE
-        ? listedTo
-        : 0;
+    return knownNames() >= MOST_LISTED_AHEAD && misses >= MISSES_PER_PAGE ? listedTo : 0;
   }
 
   /** Counts a lookup that the service had to answer. */
@@ -292,13 +336,15 @@ final class CachedInode {
    * Whether lookups have cost about as much as a listing does. So a program that visits the files
    * without listing them, as git does, or after they have all changed, does not pay for each. Fewer
    * lookups suffice if the directories beside this one were worth it.
+   *
+   * @param crowded whether leases are evicted. Most of those that a listing brings may then end
+   *     unused.
    */
-  boolean isWorthListing(@Nullable CachedInode parent) {
+  boolean isWorthListing(@Nullable CachedInode parent, boolean crowded) {
     int least = parent == null || pages != null ? LEAST_MISSES : LEAST_MISSES >> parent.listedBelow;
-    ConcurrentHashMap<Name, InodeId> known = names;
-    return known != null
-        && known.size() < MOST_LISTED_AHEAD
-        && misses >= Math.max(least, known.size() / ENTRIES_PER_CALL);
+    int known = knownNames();
+    return known < MOST_LISTED_AHEAD
+        && misses >= Math.max(least, known / (crowded && namesComplete ? 2 : ENTRIES_PER_CALL));
   }
 
   /** For any thread. A lost update costs a few calls. */

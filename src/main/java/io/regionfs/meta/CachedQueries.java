@@ -70,6 +70,10 @@ final class CachedQueries {
   private @Nullable Attributes tryLookup(InodeId parent, Name name) {
     Place place = new Place(parent, name);
     Attributes held = cache.at(place);
+    PackedPage lapsed = held == null ? cache.lapsedAt(place) : null;
+    if (lapsed != null && cache.renew(lapsed, () -> renew(lapsed))) {
+      held = cache.at(place);
+    }
     if (held != null) {
       return held;
     }
@@ -105,7 +109,9 @@ final class CachedQueries {
     Attributes found = Messages.attributes(LeaderCalls.checked(reply).getAttributes());
     cache.filters().onSeen(found.inode());
     keep(question, reply, found, place);
-    keepChild(question, reply, parent, name, found.inode());
+    if (lapsed == null) { // otherwise no listing is needed
+      keepChild(question, reply, parent, name, found.inode());
+    }
     // This node knows an inode that is delegated to it better than the service does.
     return reply.getDelegatedCount() > 0 ? ifNamed(found.inode()) : found;
   }
@@ -141,18 +147,38 @@ final class CachedQueries {
   /** Caches the inodes of a page, but not the page. */
   private void leasePage(InodeId directory, long afterCookie, int maxBytes) {
     Question question = cache.question();
-    ListQuery.Builder list =
-        ListQuery.newBuilder()
-            .setDirectory(directory.value())
-            .setAfterCookie(afterCookie)
-            .setMaxBytes(maxBytes)
-            .setAttributes(true)
-            .setDetails(true)
-            .setForLeases(true);
-    Reply reply = service.apply(Query.newBuilder().setList(list));
-    DirectoryPage page = Messages.page(reply.getPage());
+    Reply reply =
+        service.apply(Query.newBuilder().setList(forLeases(directory, afterCookie, maxBytes)));
+    DirectoryPage page = keepListed(question, reply, directory, afterCookie);
     cache.fill(question, reply.getGrant(), directory, cached -> cached.onListed(page));
-    keepListed(question, reply, directory, page);
+  }
+
+  /**
+   * Gets new leases on the sealed files of a page. The service lists it only if one has changed.
+   */
+  private void renew(PackedPage page) {
+    Question question = cache.question();
+    ListQuery.Builder list =
+        forLeases(
+            page.directory(),
+            page.afterCookie(),
+            page.afterCookie() == 0 ? 0 : RpcTransport.MAX_CALL_BYTES);
+    Reply reply = service.apply(Query.newBuilder().setList(list.setKnown(page.known())));
+    if (reply.getPage().getUnchangedCount() > 0) {
+      cache.fillPacked(question, page, granted(question, reply.getGrant()));
+    } else {
+      var unused = keepListed(question, reply, page.directory(), page.afterCookie());
+    }
+  }
+
+  private static ListQuery.Builder forLeases(InodeId directory, long afterCookie, int maxBytes) {
+    return ListQuery.newBuilder()
+        .setDirectory(directory.value())
+        .setAfterCookie(afterCookie)
+        .setMaxBytes(maxBytes)
+        .setAttributes(true)
+        .setDetails(true)
+        .setForLeases(true);
   }
 
   /** Caches a name. Lists the directory if many lookups in it have needed a call. */
@@ -174,7 +200,8 @@ final class CachedQueries {
     CachedInode directory = listable ? cache.find(parent, Function.identity()) : null;
     Place place = directory == null ? null : directory.place();
     CachedInode above = place == null ? null : cache.find(place.directory(), Function.identity());
-    if (directory != null && directory.isWorthListing(above)) {
+    if (directory != null
+        && directory.isWorthListing(above, reply.getGrant().getScarce() || cache.isCrowded())) {
       if (above != null) {
         above.onListedBelow();
       }
@@ -300,23 +327,45 @@ final class CachedQueries {
             .setDetails(leases)
             .build();
     Reply reply = ask(Query.newBuilder().setList(list));
-    DirectoryPage page = Messages.page(reply.getPage());
+    DirectoryPage page = keepListed(question, reply, directory, afterCookie);
     cache.fill(question, reply.getGrant(), directory, cached -> cached.putPage(afterCookie, page));
-    keepListed(question, reply, directory, page);
     return page;
   }
 
-  private void keepListed(Question question, Reply reply, InodeId directory, DirectoryPage page) {
-    Grant grant = reply.getGrant();
-    if (grant.getInodesCount() == 0 || !cache.isOfThisTerm(question, grant)) {
-      return;
+  private Set<Long> granted(Question question, Grant grant) {
+    return grant.getInodesCount() > 0 && cache.isOfThisTerm(question, grant)
+        ? new HashSet<>(grant.getInodesList())
+        : Set.of();
+  }
+
+  /** Caches the inodes of the reply's page, and returns the page. */
+  private DirectoryPage keepListed(
+      Question question, Reply reply, InodeId directory, long afterCookie) {
+    DirectoryPage page = Messages.page(reply.getPage());
+    Set<Long> granted = granted(question, reply.getGrant());
+    if (granted.isEmpty()) {
+      return page;
     }
-    Set<Long> granted = new HashSet<>(grant.getInodesList());
+    long sealed = reply.getPage().getEntriesList().stream().filter(PackedPage::isPackable).count();
+    if (sealed < page.entries().size()) {
+      keepUnsealed(question, reply, directory, page, granted);
+    }
+    if (sealed == 0) {
+      return page;
+    }
+    PackedPage packed = new PackedPage(directory, afterCookie, reply.getPage(), page.entries());
+    cache.fillPacked(question, packed, granted);
+    return new DirectoryPage(packed, page.last(), page.parent(), page.nextCookie());
+  }
+
+  private void keepUnsealed(
+      Question question, Reply reply, InodeId directory, DirectoryPage page, Set<Long> granted) {
     ListedDetails details = new ListedDetails(reply.getPage(), page);
     for (int i = 0; i < page.entries().size(); i++) {
       DirectoryEntry entry = reply.getPage().getEntries(i);
       if (entry.hasAttributes()
           && !entry.getAttributes().getAtHome()
+          && !PackedPage.isPackable(entry)
           && granted.contains(entry.getInode())) {
         Attributes listed = Messages.attributes(entry.getAttributes());
         Place place = new Place(directory, page.entries().get(i).name());

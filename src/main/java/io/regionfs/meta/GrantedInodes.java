@@ -2,11 +2,16 @@ package io.regionfs.meta;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.CachedInode.Place;
+import io.regionfs.meta.PackedFiles.Packed;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import java.util.Iterator;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -15,11 +20,20 @@ import org.jspecify.annotations.Nullable;
  * The cached inodes that the leader of one term has granted. {@link NodeCache} replaces the whole
  * object to drop everything. Evictions bound its size. Reading takes no lock; the map makes sure
  * that only one thread at a time changes an inode.
+ *
+ * <p>Listed sealed files are in {@link PackedFiles}, and here only while they are in use.
  */
 final class GrantedInodes {
   /** An eviction frees this fraction (1/16) of the cache. */
   private static final int EVICTED_PART = 16;
 
+  /** So many packed files stay unpacked, for the further requests of the programs that use them. */
+  private static final int MOST_UNPACKED = 512;
+
+  private final PackedFiles packed;
+  private final int era;
+  private final AtomicLongArray unpacked = new AtomicLongArray(MOST_UNPACKED);
+  private final AtomicInteger nextUnpacked = new AtomicInteger();
   private final long term;
   private final long mostInodes;
   private final long mostWeight;
@@ -33,8 +47,11 @@ final class GrantedInodes {
 
   /**
    * @param mostWeight bounds inodes, names and listed entries together
+   * @param era larger than that of the objects before this one
    */
-  GrantedInodes(long term, long mostInodes, long mostWeight) {
+  GrantedInodes(long term, long mostInodes, long mostWeight, PackedFiles packed, int era) {
+    this.packed = packed;
+    this.era = era;
     this.term = term;
     this.mostInodes = mostInodes;
     this.mostWeight = mostWeight;
@@ -45,16 +62,94 @@ final class GrantedInodes {
   }
 
   long size() {
-    return inodes.mappingCount();
+    return inodes.mappingCount() + packed.size();
+  }
+
+  int era() {
+    return era;
+  }
+
+  /** Whether new inodes are about to push out others. */
+  boolean isCrowded() {
+    return inodes.mappingCount() > mostInodes / 8 * 7
+        || weight.get() > mostWeight / 8 * 7
+        || packed.isCrowded();
   }
 
   @Nullable CachedInode get(long inode) {
-    return inodes.get(inode);
+    CachedInode known = inodes.get(inode);
+    if (known != null || leased(inode) == null) {
+      return known;
+    }
+    long oldest =
+        unpacked.getAndSet(Math.floorMod(nextUnpacked.getAndIncrement(), MOST_UNPACKED), inode);
+    if (leased(oldest) != null) {
+      evict(oldest);
+    }
+    CachedInode made = inodes.computeIfAbsent(inode, id -> counted(unpack(id)));
+    if (isFull()) {
+      evict();
+    }
+    return made;
+  }
+
+  private @Nullable CachedInode counted(@Nullable CachedInode added) {
+    weight.addAndGet(added == null ? 0 : added.weight());
+    return added;
+  }
+
+  private @Nullable Packed leased(long inode) {
+    Packed file = packed.find(inode);
+    return file != null && file.era() == era ? file : null;
+  }
+
+  private @Nullable CachedInode unpack(long inode) {
+    Packed file = leased(inode);
+    if (file == null) {
+      return null;
+    }
+    CachedInode made = new CachedInode();
+    file.page().unpack(file.index(), made);
+    return made;
+  }
+
+  /** The packed file must not show an earlier access time than this object has. */
+  private void packAccessTime(@Nullable CachedInode cached) {
+    Attributes latest = cached == null ? null : cached.attributes();
+    Packed file = latest == null ? null : leased(latest.inode().value());
+    if (latest != null && file != null) {
+      file.page().putAccessTime(file.index(), latest);
+    }
+  }
+
+  /** As {@link #fill}, for a sealed file of a listing. */
+  void fillPacked(PackedPage page, int index, BooleanSupplier may) {
+    inodes.compute(
+        page.inode(index),
+        (id, known) -> {
+          if (!may.getAsBoolean()) {
+            return known;
+          }
+          CachedInode before = known != null ? known : unpack(id);
+          packed.put(page, index, era);
+          packAccessTime(before);
+          onRemoved(id, known);
+          return null;
+        });
+  }
+
+  private void onRemoved(long inode, @Nullable CachedInode cached) {
+    if (cached != null) {
+      weight.addAndGet(-cached.weight());
+      vacate(cached.place(), inode);
+    }
   }
 
   /** The inode that may have this {@link CachedInode#place}. */
   @Nullable InodeId at(Place place) {
-    return byPlace.get(place);
+    InodeId known = byPlace.get(place);
+    Packed file = known == null ? packed.find(place) : null;
+    return file == null ? known : new InodeId(file.page().inode(file.index()));
   }
 
   /**
@@ -69,10 +164,12 @@ final class GrantedInodes {
           if (!may.getAsBoolean()) {
             return known;
           }
-          CachedInode cached = known == null ? new CachedInode() : known;
+          CachedInode cached =
+              known != null ? known : Objects.requireNonNullElseGet(unpack(id), CachedInode::new);
           int before = known == null ? 0 : known.weight();
           Place from = cached.place();
           part.accept(cached);
+          packAccessTime(cached);
           Place to = cached.place();
           if (to != null && !to.equals(from)) {
             vacate(from, inode);
@@ -95,7 +192,9 @@ final class GrantedInodes {
     inodes.compute(
         inode,
         (id, cached) -> {
-          change.accept(cached);
+          CachedInode changed = cached != null ? cached : unpack(id);
+          change.accept(changed);
+          packAccessTime(changed);
           return cached;
         });
   }
@@ -111,10 +210,8 @@ final class GrantedInodes {
         inode,
         (id, cached) -> {
           first.run();
-          if (cached != null) {
-            weight.addAndGet(-cached.weight());
-            vacate(cached.place(), inode);
-          }
+          packed.remove(inode);
+          onRemoved(inode, cached);
           return null;
         });
   }
@@ -159,8 +256,7 @@ final class GrantedInodes {
     inodes.computeIfPresent(
         inode,
         (id, cached) -> {
-          weight.addAndGet(-cached.weight());
-          vacate(cached.place(), inode);
+          onRemoved(inode, cached);
           return null;
         });
   }

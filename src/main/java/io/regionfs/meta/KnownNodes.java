@@ -3,6 +3,7 @@ package io.regionfs.meta;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.HostLoad;
 import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * used, so nodes can still find each other.
  */
 final class KnownNodes {
+  private static final Duration STEADY = Duration.ofSeconds(10);
 
   private final Environment environment;
   private final Supplier<@Nullable List<ClusterNode>> tryToList;
@@ -96,10 +98,24 @@ final class KnownNodes {
     return known.living;
   }
 
+  /** See {@link MetadataClient#steadyNodes}. */
+  List<ClusterNode> steady() {
+    Listing known = listing;
+    return known != null
+            && known.living.stream().allMatch(node -> !node.isLender() || node.isLoadKnown())
+            && !isOlder(known, STEADY)
+        ? known.living
+        : living();
+  }
+
   private boolean isStale(Listing known) {
+    return isOlder(known, Metadata.RECENT_NODES);
+  }
+
+  private boolean isOlder(Listing known, Duration age) {
     return !known.trusted
         || known.version != version
-        || environment.nanos() - known.heardNanos > Metadata.RECENT_NODES.toNanos();
+        || environment.nanos() - known.heardNanos > age.toNanos();
   }
 
   /** Without figures from a new leader, files would get other keepers, and journals no backup. */

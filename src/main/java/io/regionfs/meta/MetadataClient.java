@@ -444,6 +444,14 @@ public final class MetadataClient implements Metadata {
     return known.living();
   }
 
+  /**
+   * As {@link #recentNodes}, but their figures may be ten seconds old. That is enough for
+   * capacities.
+   */
+  public List<ClusterNode> steadyNodes() {
+    return known.steady();
+  }
+
   @Override
   public void distrustRecentNodes() {
     known.distrust();

@@ -9,6 +9,8 @@ import io.regionfs.proto.NewAccessTime;
 import io.regionfs.threads.Environment;
 import java.time.Instant;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -45,6 +47,8 @@ final class NodeCache {
   private final long mostInodes;
   private final long mostWeight;
 
+  private final PackedFiles packed = new PackedFiles(Runtime.getRuntime().maxMemory() / 5);
+  private final AtomicInteger eras = new AtomicInteger();
   private final NameFilters filters = new NameFilters();
   private final CacheGenerations generations = new CacheGenerations();
 
@@ -91,7 +95,11 @@ final class NodeCache {
   }
 
   private GrantedInodes noneOf(long term) {
-    return new GrantedInodes(term, mostInodes, mostWeight);
+    return new GrantedInodes(term, mostInodes, mostWeight, packed, eras.incrementAndGet());
+  }
+
+  boolean isCrowded() {
+    return store.isCrowded();
   }
 
   NameFilters filters() {
@@ -217,6 +225,44 @@ final class NodeCache {
   void fillGranted(Question question, InodeId inode, Consumer<CachedInode> part) {
     question.store.fill(
         inode.value(), part, () -> generations.mayFill(inode.value(), question.time, 0));
+  }
+
+  /** As {@link #fillGranted}, for the sealed files of a page. */
+  void fillPacked(Question question, PackedPage page, Set<Long> granted) {
+    for (int i = 0; i < page.size(); i++) {
+      long inode = page.inode(i);
+      if (page.hasFile(i) && granted.contains(inode)) {
+        question.store.fillPacked(page, i, () -> generations.mayFill(inode, question.time, 0));
+      }
+    }
+  }
+
+  /** The page that had a file of this name before everything was dropped; null if there is none. */
+  @Nullable PackedPage lapsedAt(Place place) {
+    PackedFiles.Packed file = packed.find(place);
+    return file != null && file.era() < store.era() ? file.page() : null;
+  }
+
+  /**
+   * Runs the call that brings new leases for a page, unless another thread does. The files that get
+   * none are dropped.
+   *
+   * @return whether it has run
+   */
+  boolean renew(PackedPage page, Runnable call) {
+    GrantedInodes before = store;
+    if (!isUsable() || !packed.setRenewing(page, true)) {
+      return false;
+    }
+    try {
+      call.run();
+      if (store == before && isHeld()) {
+        packed.removeBefore(page, before.era());
+      }
+      return true;
+    } finally {
+      packed.setRenewing(page, false);
+    }
   }
 
   boolean isOfThisTerm(Question question, Grant grant) {

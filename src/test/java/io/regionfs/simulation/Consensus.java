@@ -11,6 +11,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Command;
+import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -144,6 +145,10 @@ public final class Consensus {
       var unused = observer.apply(committed.get(observed));
     }
     return observer.read(question);
+  }
+
+  public Reply answer(Query query) {
+    return read(state -> state.query(query));
   }
 
   public Layout layoutOf(InodeId file) {

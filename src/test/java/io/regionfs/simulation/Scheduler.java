@@ -32,6 +32,9 @@ final class Scheduler implements AutoCloseable {
   final Random random;
   final Story story = new Story(this::now);
 
+  /** Of each host. */
+  int processors = 2;
+
   /** Off for tests with many files, because each check reads whole tables. */
   boolean checksInvariants;
 

@@ -101,6 +101,11 @@ public final class SimulatedCluster implements AutoCloseable {
     device = new SimulatedFabric.Device(device.atomics(), true);
   }
 
+  /** To be called before nodes are added. */
+  public void useProcessors(int count) {
+    scheduler.processors = count;
+  }
+
   public List<InetSocketAddress> service() {
     return replicas.stream().map(host -> host.address).toList();
   }

@@ -154,7 +154,7 @@ public final class SimulatedProcess implements Environment {
   /** Fixed, so that a seed takes the same course on every machine. */
   @Override
   public int processors() {
-    return 2;
+    return scheduler.processors;
   }
 
   @Override

@@ -55,6 +55,7 @@ final class AffectedInodes {
   private static List<Long> listed(long directory, Reply reply) {
     List<Long> kept = new ArrayList<>();
     kept.add(directory);
+    kept.addAll(reply.getPage().getUnchangedList());
     for (DirectoryEntry entry : reply.getPage().getEntriesList()) {
       if (entry.hasAttributes() && !entry.getAttributes().getAtHome()) {
         kept.add(entry.getInode());

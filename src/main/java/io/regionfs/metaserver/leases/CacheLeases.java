@@ -23,7 +23,9 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -73,6 +75,8 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>A lease on a file that is being written</b> does not cover size and times, which the
  *       home has. Only the sole writer may cache pages, so a further writer counts as a change.
  *   <li><b>A lease covers the names of its inode</b>, whatever else changes in their directories.
+ *   <li><b>Sealed files and caches</b> have {@link RangeLeases}. These name too many holders, but
+ *       never too few.
  *   <li><b>Nodes that write a file</b> count as holders of a lease on it when it gets a set-user-id
  *       bit, a set-group-id bit or a capability. A write removes these, and the nodes do not ask
  *       before each write whether there are any.
@@ -107,6 +111,9 @@ public final class CacheLeases {
   /** While a change is pending, the ends of cache leases are noticed this late at most. */
   private static final Duration TICK = Duration.ofMillis(50);
 
+  /** The files of an ended home are recalled in turn, because each may be owed by all nodes. */
+  private static final int MOST_PENDING = 5_000;
+
   private final Term term;
   private final Duration length;
   private final ServiceMetrics metrics;
@@ -127,6 +134,9 @@ public final class CacheLeases {
    * that all hosts give the same answer, whatever they had cached.
    */
   private final Set<Integer> endedHomes = new HashSet<>();
+
+  /** The files of such a node that are still to be recalled. */
+  private Iterator<Long> doubtful = Collections.emptyIterator();
 
   /**
    * @param nodes null: nodes cannot be called
@@ -406,11 +416,18 @@ public final class CacheLeases {
   /** Ends the cache leases that have expired. */
   void tick() {
     recalls.tick(term.now());
-    for (int home : List.copyOf(endedHomes)) {
-      endedHomes.remove(home);
-      leasedAt(term.names(), home).forEach(file -> recalls.recallUnchanged(file, term.now()));
+    if (!doubtful.hasNext() && !endedHomes.isEmpty()) {
+      doubtful =
+          endedHomes.stream()
+              .flatMap(home -> leasedAt(term.names(), home).stream())
+              .toList()
+              .iterator();
+      endedHomes.clear();
     }
-    if (recalls.waitsForTime()) {
+    for (int i = recalls.pendingChanges(); i < MOST_PENDING && doubtful.hasNext(); i++) {
+      recalls.recallUnchanged(doubtful.next(), term.now());
+    }
+    if (recalls.waitsForTime() || doubtful.hasNext() || !endedHomes.isEmpty()) {
       ticks.setWithin(TICK);
     }
   }

@@ -6,19 +6,28 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.function.LongPredicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The table of leases: pairs of an inode and a holder's number. It takes about 24 bytes a pair and
  * no objects. The table is split by inode into parts, so that none takes long to grow. A part uses
- * open addressing with linear probing.
+ * open addressing with linear probing. {@link RangeLeases} are beside the pairs, and are never
+ * evicted.
  */
 final class GrantTable {
   private static final int PARTS = 64;
   private static final int FIRST_SLOTS = 64;
+  private static final int STRIDE = 0x9E3779B9; // odd, so that it reaches each slot
+
   private static final int[] NONE = {};
 
   private final Part[] parts = new Part[PARTS];
+  private final RangeLeases ranges;
+
+  /** The number of pairs. */
   private int size;
+
   private final int most;
 
   /**
@@ -26,21 +35,35 @@ final class GrantTable {
    */
   GrantTable(int most) {
     this.most = most;
+    this.ranges = new RangeLeases(most / RangeLeases.WEIGHT);
     for (int i = 0; i < PARTS; i++) {
       parts[i] = new Part();
     }
   }
 
   int size() {
-    return size;
+    return size + ranges.size();
   }
 
   boolean isNearlyFull() {
     return size >= most / 16 * 15;
   }
 
-  int most() {
-    return most;
+  /** Whether an eviction has yet to go on. */
+  boolean lacksRoom() {
+    return size > most / 16 * 14;
+  }
+
+  /**
+   * The last pairs are for files that programs open, which would cost two commits without a lease.
+   */
+  boolean hasRoomForListed() {
+    return size < most - most / 32;
+  }
+
+  /** Adds the inode to the holder's lease on its range. False if there is no room. */
+  boolean addToRange(long inode, int holder) {
+    return ranges.add(inode, holder);
   }
 
   /** Adds the pair. False if the table is full. */
@@ -76,19 +99,30 @@ final class GrantTable {
 
   /** Whether anybody but this holder has a lease on the inode. */
   boolean hasOther(long inode, int holder) {
-    return part(inode).hasOther(inode, holder);
+    int[] ofRange = ranges.holders(inode);
+    return ofRange.length > 1
+        || (ofRange.length == 1 && ofRange[0] != holder)
+        || part(inode).hasOther(inode, holder);
   }
 
   /** The holders of the inode. */
   int[] holders(long inode) {
-    return part(inode).holders(inode);
+    return union(part(inode).holders(inode), ranges.holders(inode));
+  }
+
+  private static int[] union(int[] some, int[] others) {
+    return others.length == 0
+        ? some
+        : IntStream.concat(IntStream.of(some), IntStream.of(others)).distinct().toArray();
   }
 
   /** Removes all holders of the inode and returns them. */
   int[] take(long inode) {
     int[] taken = part(inode).take(inode);
     size -= taken.length;
-    return taken;
+    int[] all = union(taken, ranges.holders(inode));
+    ranges.remove(inode);
+    return all;
   }
 
   /**
@@ -96,7 +130,8 @@ final class GrantTable {
    * if there is no inode near it.
    */
   long some(int number) {
-    return parts[Math.floorMod(number, PARTS)].some(number / PARTS);
+    // Evicting slot after slot would leave the others so dense that probes take long.
+    return parts[Math.floorMod(number, PARTS)].some(number / PARTS * STRIDE);
   }
 
   /** The leased inodes that match, each once. */
@@ -113,7 +148,14 @@ final class GrantTable {
         }
       }
     }
-    return List.copyOf(found);
+    return Stream.concat(
+            found.stream(),
+            ranges.inodes().filter(wanted).boxed().filter(inode -> !found.contains(inode)))
+        .toList();
+  }
+
+  void removeFromRanges(int holder) {
+    ranges.removeHolder(holder);
   }
 
   /** Removes all pairs of the holders that match. */
@@ -129,7 +171,7 @@ final class GrantTable {
   void checkInvariants(List<Long> leased) {
     int found = 0;
     for (long inode : leased) {
-      found += holders(inode).length;
+      found += part(inode).holders(inode).length;
     }
     assert found == size : "recalls would find " + found + " of " + size + " leases";
   }

@@ -67,7 +67,7 @@ final class Grants {
     if (wanted.isEmpty()) {
       return reply;
     }
-    Grant.Builder grant = grant(names, holder, wanted, roomBeside(reply));
+    Grant.Builder grant = grant(names, holder, wanted, roomBeside(reply), reply.hasPage());
     if (rights != null) {
       grant.setRights(rights);
     }
@@ -112,7 +112,7 @@ final class Grants {
     if (rights == null || !isStillUsed(request, reply, file)) {
       return reply;
     }
-    Grant.Builder grant = grant(names, holder, List.of(file.getInode()), 1);
+    Grant.Builder grant = grant(names, holder, List.of(file.getInode()), 1, false);
     return grant.getInodesCount() == 0
         ? reply
         : reply.toBuilder().setGrant(grant.setRights(rights).setFile(file)).build();
@@ -134,18 +134,26 @@ final class Grants {
     return holder != null && names.nodes().isLiving(holder.node()) ? holder : null;
   }
 
-  private Grant.Builder grant(Namespace names, LeaseHolder holder, List<Long> inodes, int most) {
-    Grant.Builder grant = Grant.newBuilder().setTerm(term.number());
+  private Grant.Builder grant(
+      Namespace names, LeaseHolder holder, List<Long> inodes, int most, boolean listed) {
+    Grant.Builder grant = Grant.newBuilder().setTerm(term.number()).setScarce(table.lacksRoom());
     Set<Long> fenced = opens.fenced(names, holder.node());
     for (long inode : inodes) {
       if (grant.getInodesCount() < most
           && !fenced.contains(inode)
           && !names.inodes().delegations().isDelegated(inode)
-          && table.add(inode, holder.number())) {
+          && recalls.holdOn(inode) == null
+          && add(names, inode, holder, listed)) {
         grant.addInodes(inode);
       }
     }
     metrics.granted(grant.getInodesCount());
     return grant;
+  }
+
+  private boolean add(Namespace names, long inode, LeaseHolder holder, boolean listed) {
+    return (names.isSealedOrCached(inode) && table.addToRange(inode, holder.number()))
+        || ((!listed || table.hasRoomForListed() || names.isDirectory(inode))
+            && table.add(inode, holder.number()));
   }
 }

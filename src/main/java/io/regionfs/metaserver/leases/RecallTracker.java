@@ -13,7 +13,6 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -53,6 +52,9 @@ final class RecallTracker {
   private int lastNumber;
 
   private int evicted;
+
+  /** Whether the table may have leases of holders that are gone. */
+  private boolean hasLeftovers;
 
   private @Nullable PendingChange earlierTerms;
 
@@ -101,6 +103,10 @@ final class RecallTracker {
   /** The pending change that a query about this inode waits for, or null. */
   @Nullable PendingChange holdOn(long inode) {
     return latest.get(inode);
+  }
+
+  int pendingChanges() {
+    return pendingChanges;
   }
 
   boolean holdsNone() {
@@ -321,6 +327,8 @@ final class RecallTracker {
       over.addAll(release(holder.stopWaiting(now)));
       if (holder.isEnded() && holder.isOver(now)) {
         byNumber.remove(holder.number());
+        hasLeftovers = true;
+        grants.removeFromRanges(holder.number());
       }
     }
     evict(now);
@@ -335,9 +343,12 @@ final class RecallTracker {
     if (!grants.isNearlyFull()) {
       return;
     }
-    Set<Integer> known = Set.copyOf(byNumber.keySet());
-    grants.purge(number -> !known.contains(number));
-    for (int i = 0; i < EVICTED_AT_ONCE && grants.size() > grants.most() / 16 * 14; i++) {
+
+    if (hasLeftovers) {
+      hasLeftovers = false;
+      grants.purge(number -> !byNumber.containsKey(number));
+    }
+    for (int i = 0; i < EVICTED_AT_ONCE && grants.lacksRoom(); i++) {
       long inode = grants.some(evicted++);
       if (inode != 0) {
         recallUnchanged(inode, now);

@@ -220,6 +220,16 @@ class Inode {
     return ctime;
   }
 
+  final long atime() {
+    return atime;
+  }
+
+  /** Whether it is a file whose bytes never change: it has a seal or an origin. */
+  final boolean isSealedFile() {
+    return type() == FileType.FILE_TYPE_FILE
+        && (CacheCommands.isCached(this) || Seals.isSealed(this));
+  }
+
   final long mtime() {
     return mtime;
   }
@@ -426,14 +436,23 @@ class Inode {
   /** A checksum of all that a lease on this inode covers, without the names in it. */
   final long visible() {
     Fingerprint print = new Fingerprint();
-    addVisibleTo(print);
+    addVisibleTo(print, atime);
     return print.add(opens == null ? 0 : opens.onlyWriter()).value();
   }
 
-  private void addVisibleTo(Fingerprint print) {
+  /**
+   * As {@link #visible}, for a sealed file under the name with this cookie. Reads do not change it.
+   */
+  final long sealedPrint(long cookie) {
+    Fingerprint print = new Fingerprint().add(cookie);
+    addVisibleTo(print, 0);
+    return print.value();
+  }
+
+  private void addVisibleTo(Fingerprint print, long accessTime) {
     print.add(id).add(bits & ~(TOUCHED | GONE)).add(target()).add(home());
     print.add(uid).add(gid).add(links).add(size).add(allocatedBytes);
-    print.add(atime).add(mtime).add(ctime).add(btime);
+    print.add(accessTime).add(mtime).add(ctime).add(btime);
     Xattrs stored = StoredLayouts.xattrs(this);
     if (stored != null) {
       print.add(stored.print());
@@ -452,7 +471,7 @@ class Inode {
   }
 
   void addTo(Fingerprint print) {
-    addVisibleTo(print);
+    addVisibleTo(print, atime);
     if (opens != null) {
       opens.addTo(print);
     }

@@ -78,6 +78,9 @@ final class ListingPage implements Predicate<Entry> {
       return false;
     }
     message.addEntries(built);
+    if (details && inode != null && built.getAttributes().getSealed()) {
+      message.setSealedPrint(message.getSealedPrint() + inode.sealedPrint(entry.cookie()));
+    }
     if (newSet != null) {
       message.addXattrSets(newSet);
     }

@@ -465,6 +465,12 @@ public final class Namespace {
     return inode != null && inode.layout().roleOf(new NodeId(node)) == ReplicaSet.Role.PRIMARY;
   }
 
+  /** Whether the inode is a sealed file or belongs to a cache, and so seldom changes. */
+  public boolean isSealedOrCached(long id) {
+    Inode inode = inodes.find(id);
+    return inode != null && (CacheCommands.isCached(inode) || Seals.isSealed(inode));
+  }
+
   /** Whether this node has the file open for writing, and no other one. */
   boolean isOnlyWriter(long id, int node) {
     Inode inode = inodes.find(id);

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.regionfs.meta.NameFilters;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AttributesList;
+import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.ListQuery;
@@ -13,12 +14,18 @@ import io.regionfs.proto.NewNames;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Answers queries from the state, without changing it. */
 final class Queries {
   private static final int MOST_NEW_NAMES = 256;
   private static final int MOST_ATTRIBUTES = 1_000;
+
+  /** More than a page with attributes has. */
+  private static final int MOST_UNCHANGED = 30_000;
 
   private final Inodes inodes;
   private final LegacyLockCommands locks;
@@ -92,6 +99,10 @@ final class Queries {
       throw new RefusedException(
           Errno.ENOTDIR, "inode " + list.getDirectory() + " is no directory");
     }
+    DirectoryPage.Builder unchanged = list.hasKnown() ? ifUnchanged(directory, list) : null;
+    if (unchanged != null) {
+      return Reply.newBuilder().setPage(unchanged).build();
+    }
     ListingPage page = new ListingPage(inodes, list);
     boolean last = directory.visitAfter(list.getAfterCookie(), page);
     return Reply.newBuilder()
@@ -101,6 +112,28 @@ final class Queries {
                 .setLast(last)
                 .setNextCookie(directory.nextCookie()))
         .build();
+  }
+
+  /** The sealed files of a page that the caller knows; null if any of them has changed. */
+  private DirectoryPage.@Nullable Builder ifUnchanged(Directory directory, ListQuery list) {
+    List<Entry> entries = new ArrayList<>();
+    boolean unused =
+        directory.visitAfter(
+            list.getAfterCookie(),
+            entry ->
+                entry.cookie() <= list.getKnown().getLastCookie()
+                    && entries.size() < MOST_UNCHANGED
+                    && entries.add(entry));
+    DirectoryPage.Builder page = DirectoryPage.newBuilder();
+    long print = 0;
+    for (Entry entry : entries) {
+      Inode file = inodes.find(entry.inode);
+      if (file != null && file.isSealedFile()) {
+        print += file.sealedPrint(entry.cookie()) + file.atime();
+        page.addUnchanged(file.id);
+      }
+    }
+    return print == list.getKnown().getPrint() ? page : null;
   }
 
   /** See {@link NameFilters}. */

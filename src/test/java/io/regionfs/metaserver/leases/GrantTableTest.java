@@ -52,6 +52,26 @@ class GrantTableTest {
   }
 
   @Test
+  void rangesHoldMoreThanFitsAndLoseOnlyWhatIsTaken() {
+    GrantTable table = new GrantTable(1000);
+    for (int holder = 1; holder <= 3; holder++) {
+      for (long inode = 1; inode <= 30_000; inode++) {
+        assertThat(table.addToRange(inode, holder)).isTrue();
+      }
+    }
+    assertThat(table.size()).isEqualTo(6);
+    table.add(7, 3);
+    table.add(7, 4);
+    assertThat(take(table, 7)).containsExactly(1, 2, 3, 4);
+    assertThat(take(table, 7)).isEmpty();
+    assertThat(take(table, 30_001)).isEmpty();
+    table.removeFromRanges(2);
+    assertThat(take(table, 8)).containsExactly(1, 3);
+    table.inodes(inode -> true).forEach(table::take);
+    assertThat(table.size()).isZero();
+  }
+
+  @Test
   void someFindsWhatIsThere() {
     GrantTable table = new GrantTable(1000);
     for (int inode = 1; inode <= 300; inode++) {
