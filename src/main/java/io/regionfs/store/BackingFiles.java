@@ -12,7 +12,8 @@ import java.nio.file.Path;
 /**
  * The sparse tmpfs files that hold the regions' bytes. Each region has one file, whose name is the
  * inode in hex. No descriptor is kept open, because a host may hold more regions than it may have
- * descriptors. Only the thread that holds a region's lock changes its file.
+ * descriptors. Only the thread that holds a region's lock changes its file, except by {@link
+ * #fill}.
  */
 public final class BackingFiles {
   private static final int NAME_DIGITS = 16;
@@ -156,15 +157,64 @@ public final class BackingFiles {
         fd -> {
           whenMade.run();
           try {
-            for (long done = 0; done < bytes; ) {
-              done += check("pwrite", inode, C.pwrite(fd, address + done, bytes - done, done));
-            }
+            write(fd, inode, 0, address, bytes);
           } catch (FsException e) {
             var unused = C.ftruncate(fd, 0); // nobody counts the pages of a short write
             throw e;
           }
           return check("ftruncate", inode, C.ftruncate(fd, length));
         });
+  }
+
+  /** Opens the file for {@link #fill}. The caller closes the descriptor. */
+  int open(InodeId inode) {
+    return open(inode, 0);
+  }
+
+  private int open(InodeId inode, int flags) {
+    return (int)
+        check(
+            "open",
+            inode,
+            C.open(
+                path(inode).toString(),
+                LibC.O_RDWR | LibC.O_NOATIME | LibC.O_CLOEXEC | flags,
+                0600));
+  }
+
+  /**
+   * Writes a hole within the file. A write needs no zeroed pages, but locks the whole file and
+   * makes no huge page.
+   *
+   * @param alone false if other threads fill the file too
+   * @throws FsException ENOSPC when tmpfs is full; the range may have some memory then
+   */
+  void fill(int fd, InodeId inode, long offset, long address, int bytes, boolean alone) {
+    if ((alone && !makesHugePages) || !fillMapped(fd, offset, address, bytes)) {
+      write(fd, inode, offset, address, bytes);
+    }
+  }
+
+  private boolean fillMapped(int fd, long offset, long source, int bytes) {
+    long address = C.mmap(0, bytes, LibC.PROT_READ | LibC.PROT_WRITE, LibC.MAP_SHARED, fd, offset);
+    if (address == -1) {
+      return false;
+    }
+    if (makesHugePages && bytes == Pages.HUGE_BYTES) {
+      var unused = C.madvise(address, bytes, MADV_HUGEPAGE);
+    }
+    boolean populated = C.madvise(address, bytes, LibC.MADV_POPULATE_WRITE) == 0;
+    if (populated) {
+      Memory.copy(source, address, bytes);
+    }
+    C.munmap(address, bytes);
+    return populated;
+  }
+
+  private static void write(int fd, InodeId inode, long offset, long address, int bytes) {
+    for (long done = 0; done < bytes; ) {
+      done += check("pwrite", inode, C.pwrite(fd, address + done, bytes - done, offset + done));
+    }
   }
 
   /** Reads a range within the file. */
@@ -285,9 +335,7 @@ public final class BackingFiles {
   }
 
   private long use(InodeId inode, int flags, Use use) {
-    int fd =
-        C.open(path(inode).toString(), LibC.O_RDWR | LibC.O_NOATIME | LibC.O_CLOEXEC | flags, 0600);
-    check("open", inode, fd);
+    int fd = open(inode, flags);
     try {
       return use.with(fd);
     } finally {

@@ -48,7 +48,7 @@ final class CacheMemory implements AutoCloseable {
       discard();
       throw e;
     }
-    BackingFiles files = new BackingFiles(directory, options.hugePages());
+    BackingFiles files = new BackingFiles(directory, own != null && options.hugePages());
     context =
         new RegionContext(
             host.environment(),

@@ -24,6 +24,9 @@ public final class CachedReplica {
   /** A huge page, so that each piece gets one as it arrives. */
   public static final int PIECE_BYTES = (int) Pages.HUGE_BYTES;
 
+  /** From here on, a system call costs less than the page faults of a mapping. */
+  private static final int LONG_READ_BYTES = 64 << 10;
+
   private final CachedReplicas owner;
   private final LentRegion region;
   private final PieceMemory memory;
@@ -235,7 +238,7 @@ public final class CachedReplica {
       return false;
     }
     try {
-      if (file.size() < PIECE_BYTES) {
+      if (file.size() < PIECE_BYTES || length >= LONG_READ_BYTES) {
         region.readUnmapped(offset, length, buffer.address());
       } else {
         region.read(offset, length, buffer, ReadSink.into(buffer, length));

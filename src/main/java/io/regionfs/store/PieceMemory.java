@@ -2,11 +2,13 @@ package io.regionfs.store;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.LibC;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 
 /**
  * The memory of a cached replica. A hole is a missing piece here, and no zeros. So whenever the
- * region's lock is free, each page with memory has the file's bytes, and no other host is told of a
+ * region's lock is free, each page in its set has the file's bytes, and no other host is told of a
  * hole. That keeps the reads of peers right whatever is evicted meanwhile.
  */
 final class PieceMemory {
@@ -17,6 +19,11 @@ final class PieceMemory {
   /** Guarded by the exclusive lock. */
   private boolean losesPieces;
 
+  /** With fewer processors, threads that write a file in turn are faster than those that map it. */
+  private static final boolean MAPS_IN_PARALLEL = Runtime.getRuntime().availableProcessors() >= 4;
+
+  private final AtomicInteger filling = new AtomicInteger();
+
   PieceMemory(RegionSlot slot, RegionMemory memory, RegionLock lock) {
     this.slot = slot;
     this.memory = memory;
@@ -24,9 +31,13 @@ final class PieceMemory {
   }
 
   /**
+   * Large pieces get their memory and bytes without the lock, and so in parallel. One thread at a
+   * time stores each.
+   *
    * @param awaited asked under the lock, so that no piece is stored after it was freed
    */
   void store(long offset, int length, long address, BooleanSupplier awaited) {
+    int fd;
     lock.exclusiveToWrite();
     try {
       if (!awaited.getAsBoolean()) {
@@ -34,11 +45,31 @@ final class PieceMemory {
       }
       if (offset + length < CachedReplica.PIECE_BYTES) {
         memory.create(address, length); // for a small file, a mapping would cost more
-      } else {
-        memory.allocate(offset, offset + length);
-        memory.bytes().write(offset, length, new MemorySource(address));
+        slot.growTo(length);
+        return;
       }
-      slot.growTo(offset + length);
+      fd = memory.openToFill(offset + length);
+    } finally {
+      lock.unlockExclusive();
+    }
+    try {
+      memory.fill(fd, offset, address, length, filling.incrementAndGet() == 1 || !MAPS_IN_PARALLEL);
+    } finally {
+      filling.decrementAndGet();
+      LibC.INSTANCE.close(fd);
+    }
+    publish(offset, offset + length, awaited);
+  }
+
+  private void publish(long offset, long end, BooleanSupplier awaited) {
+    lock.exclusiveToWrite();
+    try {
+      memory.endFill(offset, end);
+      if (awaited.getAsBoolean()) {
+        slot.growTo(end);
+      } else {
+        memory.free(offset, Pages.up(end));
+      }
     } finally {
       lock.unlockExclusive();
     }

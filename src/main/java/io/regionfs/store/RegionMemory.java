@@ -303,6 +303,25 @@ final class RegionMemory {
         });
   }
 
+  /** Returns a descriptor for {@link #fill}, which the caller closes. */
+  int openToFill(long end) {
+    extendFile(end);
+    return host.files().open(inode);
+  }
+
+  /**
+   * As {@link BackingFiles#fill}. Needs no lock: nobody else touches the pages before {@link
+   * #endFill}.
+   */
+  void fill(int fd, long offset, long address, int length, boolean alone) {
+    host.files().fill(fd, inode, offset, address, length, alone);
+  }
+
+  /** Adds the filled pages to the set. */
+  void endFill(long offset, long end) {
+    allocate(gapsIn(offset, end), this::countAhead);
+  }
+
   private void allocate(ExtentSet gaps, Consumer<ExtentSet> giveMemory) {
     if (gaps.bytes() == 0) {
       return;
