@@ -71,7 +71,7 @@ public final class CacheCalls {
           reply.addAllHolders(files.peers().tracker().joinAll(call.getJoinAll().getReplicasList()));
       case WATCH -> audit.departures().watchedBy(new NodeId(call.getWatch()));
       case LEAVE -> audit.departures().left(new NodeId(call.getLeave()));
-      case ANNOUNCE -> call.getAnnounce().getReplicasList().forEach(files.peers().tracker()::note);
+      case ANNOUNCE -> reply.setSameSession(files.peers().tracker().announce(call.getAnnounce()));
       case EVICT ->
           call.getEvict().getInodesList().forEach(inode -> reply.addOutcomes(evict(inode)));
       case RESTORE ->

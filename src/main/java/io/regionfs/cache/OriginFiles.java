@@ -22,15 +22,19 @@ import io.regionfs.store.PieceClaim;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.stream.Stream;
 
 /**
  * What differs for the sealed files that have an origin instead of a home. A file's tracker is also
@@ -269,19 +273,24 @@ public final class OriginFiles {
     return UnsafeByteOperations.unsafeWrap(bytes);
   }
 
-  /** The replicas of caches that were refreshed or removed since the last call. */
-  List<CachedReplica> suspects(List<CachedReplica> replicas) {
+  /**
+   * The replicas of caches that were refreshed or removed since the last call.
+   *
+   * @param begun has those that are new since then
+   */
+  List<CachedReplica> suspects(Collection<CachedReplica> begun) {
     Map<InodeId, Instant> now = new HashMap<>();
-    List<CachedReplica> suspects = new ArrayList<>();
-    for (CachedReplica replica : replicas) {
-      InodeId top = replica.cache();
-      if (top != null) {
-        Instant changed = now.computeIfAbsent(top, this::changeTime);
-        if (changed.equals(Instant.MAX) || !changed.equals(examined.get(top))) {
-          suspects.add(replica);
-        }
-      }
-    }
+    Stream.concat(
+            examined.keySet().stream(),
+            begun.stream().map(CachedReplica::cache).filter(Objects::nonNull))
+        .forEach(top -> now.computeIfAbsent(top, this::changeTime));
+    Set<InodeId> changed = new HashSet<>(now.keySet());
+    changed.removeIf(top -> Objects.equals(now.get(top), examined.get(top)));
+    List<CachedReplica> suspects =
+        changed.isEmpty()
+            ? List.of()
+            : cached.all().stream().filter(replica -> changed.contains(replica.cache())).toList();
+    now.values().removeIf(Instant.MAX::equals);
     examined = now;
     return suspects;
   }

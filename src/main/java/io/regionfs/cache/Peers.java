@@ -1,8 +1,9 @@
 package io.regionfs.cache;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.Metadata;
+import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -16,6 +17,7 @@ import io.regionfs.proto.Load;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -43,7 +45,7 @@ final class Peers {
 
   private final Environment environment;
   private final NodeId self;
-  private final Metadata metadata;
+  private final MetadataClient metadata;
   private final RemoteRegions regions;
   private final Tracker tracker;
   private final RangeWaits waits;
@@ -52,7 +54,7 @@ final class Peers {
   /**
    * @param regions gives up after a few seconds
    */
-  Peers(Environment environment, NodeId self, Metadata metadata, RemoteRegions regions) {
+  Peers(Environment environment, NodeId self, MetadataClient metadata, RemoteRegions regions) {
     this.environment = environment;
     this.tracker = new Tracker(environment);
     this.waits =
@@ -133,7 +135,7 @@ final class Peers {
   private @Nullable ClusterNode bestFor(long key) {
     ClusterNode keeper = null;
     double best = Double.NEGATIVE_INFINITY;
-    for (ClusterNode host : metadata.recentNodes()) {
+    for (ClusterNode host : metadata.steadyNodes()) {
       double rank = weightedRank(key, host);
       if (host.isLender() && rank > best) {
         keeper = host;
@@ -250,13 +252,7 @@ final class Peers {
         .toList();
   }
 
-  /** Has the trackers remember replicas of this host. */
-  void announce(List<CachedReplica> replicas) {
-    byTracker(replicas, living())
-        .forEach((host, all) -> inBatches(host, all, some -> announce(host, some)));
-  }
-
-  private Map<NodeId, List<CachedAt>> byTracker(List<CachedReplica> replicas, List<NodeId> living) {
+  Map<NodeId, List<CachedAt>> byTracker(Collection<CachedReplica> replicas, List<NodeId> living) {
     Map<NodeId, List<CachedAt>> byTracker = new HashMap<>();
     for (CachedReplica replica : replicas) {
       byTracker
@@ -266,21 +262,24 @@ final class Peers {
     return byTracker;
   }
 
-  private void announce(NodeId host, List<CachedAt> replicas) {
-    var unused =
-        ask(
-            host,
-            CacheCall.newBuilder().setAnnounce(CachedList.newBuilder().addAllReplicas(replicas)));
+  /** As {@link Tracker#announce}, at any host. */
+  boolean announce(NodeId host, CachedList list) {
+    return host.equals(self)
+        ? tracker.announce(list)
+        : ask(host, CacheCall.newBuilder().setAnnounce(list)).getSameSession();
   }
 
-  /** Passes on as many as fit into a call, until the host fails. */
-  <T> void inBatches(NodeId host, List<T> all, Consumer<List<T>> call) {
+  /** Passes on as many as fit into a call, until the host fails. Returns false then. */
+  @CanIgnoreReturnValue
+  <T> boolean inBatches(NodeId host, List<T> all, Consumer<List<T>> call) {
     try {
       for (int from = 0; from < all.size(); from += FILES_PER_CALL) {
         call.accept(all.subList(from, Math.min(all.size(), from + FILES_PER_CALL)));
       }
+      return true;
     } catch (FsException e) {
       failed(host, e);
+      return false;
     }
   }
 

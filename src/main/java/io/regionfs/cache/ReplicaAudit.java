@@ -15,6 +15,7 @@ import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -41,6 +42,9 @@ import org.slf4j.LoggerFactory;
  *   <li>asks the primaries which of the files they do not have, and the service about only these,
  *   <li>evicts the replicas of removed files, and has {@link Restores} bring back lost ones.
  * </ol>
+ *
+ * <p>It looks only at the replicas that are new or in doubt, so a data set at rest costs one call
+ * to each tracker.
  */
 final class ReplicaAudit implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaAudit.class);
@@ -63,11 +67,21 @@ final class ReplicaAudit implements AutoCloseable {
   private final Peers peers;
   private final Departures departures;
   private final Restores restores;
+  private final Announcements announcements;
   private final Workers workers;
   private final DeferredTask round;
 
   /** Also runs during a long round. */
   private final DeferredTask hostCheck;
+
+  /** The replicas that the next round looks at, also evicted ones. */
+  private final Set<CachedReplica> due = Collections.synchronizedSet(new LinkedHashSet<>());
+
+  /**
+   * The lenders with their memory, which decide on trackers; empty unless the last round has ended
+   * well.
+   */
+  private Map<NodeId, Long> audited = Map.of();
 
   /** Only for {@link #checkHosts}. */
   private Set<NodeId> living = Set.of();
@@ -81,6 +95,7 @@ final class ReplicaAudit implements AutoCloseable {
     this.files = files;
     this.peers = files.peers();
     this.departures = new Departures(environment, peers);
+    this.announcements = new Announcements(environment, peers);
     this.restores = new Restores(host, peers, departures);
     this.workers = new Workers(environment, "cache-restore", THREADS);
     this.round = new DeferredTask(environment, "cache-audit", () -> logged(this::runRound));
@@ -92,7 +107,13 @@ final class ReplicaAudit implements AutoCloseable {
     round.runWithin(pause);
   }
 
-  void onReplicaBegun() {
+  /** A round is coming, because there was a replica. */
+  void onEvicted(CachedReplica replica) {
+    due.add(replica);
+  }
+
+  void onAdmitted(CachedReplica replica) {
+    due.add(replica);
     onUse();
     hostCheck.runWithin(SOON);
   }
@@ -138,12 +159,13 @@ final class ReplicaAudit implements AutoCloseable {
     holdUnless(metadata::isAlive, replica);
   }
 
-  private static void holdUnless(Predicate<NodeId> alive, CachedReplica replica) {
+  private void holdUnless(Predicate<NodeId> alive, CachedReplica replica) {
     if (replica.isWhole()
         && !replica.file().hasOrigin()
         && replica.file().layout().parts().stream()
             .anyMatch(part -> part.upToDate().stream().noneMatch(alive))) {
       replica.setLastCopy(true);
+      due.add(replica);
     }
   }
 
@@ -158,6 +180,7 @@ final class ReplicaAudit implements AutoCloseable {
     }
     replica.setLastCopy(true);
     restores.demand(replica);
+    due.add(replica);
     round.runWithin(SOON);
     return replica.isWhole() && !replica.isEvicted();
   }
@@ -167,24 +190,61 @@ final class ReplicaAudit implements AutoCloseable {
     boolean leftOver = true;
     try {
       leftOver = files.sweep();
-      if (!cached.all().isEmpty()) {
+      if (!cached.all().isEmpty() || !due.isEmpty()) {
         hostCheck.runWithin(Duration.ZERO); // the service may not have answered the last one
-        audit(List.copyOf(cached.all()));
+        auditDue();
       }
     } finally {
       long nanos = Math.max(SHORTEST_PAUSE_NANOS, IDLE_FACTOR * (environment.nanos() - start));
       pause = Duration.ofNanos(Math.min(nanos, LONGEST_PAUSE_NANOS));
-      if (leftOver || !cached.all().isEmpty()) {
+      if (leftOver || !cached.all().isEmpty() || !due.isEmpty()) {
         round.runWithin(pause);
       }
     }
   }
 
+  private void auditDue() {
+    Map<NodeId, Long> lenders =
+        metadata.recentNodes().stream()
+            .filter(ClusterNode::isLender)
+            .collect(Collectors.toMap(ClusterNode::id, ClusterNode::capacityBytes));
+    Set<CachedReplica> replicas = new LinkedHashSet<>(List.copyOf(due));
+    replicas.forEach(due::remove);
+    if (!lenders.equals(audited)) {
+      announcements.endSessions();
+      replicas.addAll(cached.all());
+    }
+    audited = Map.of();
+    Set<NodeId> unaware = announcements.renewSessions(replicas);
+    List<NodeId> hosts = peers.living();
+    if (!unaware.isEmpty()) {
+      cached.all().stream()
+          .filter(one -> unaware.contains(peers.trackerOf(one.file(), hosts)))
+          .forEach(replicas::add);
+    }
+    announcements.withdraw(replicas.stream().filter(CachedReplica::isEvicted).toList());
+    replicas.removeIf(CachedReplica::isEvicted);
+    replicas.stream().filter(one -> !isAtRest(one, hosts)).forEach(due::add);
+    audit(List.copyOf(replicas));
+    audited = lenders;
+  }
+
+  /**
+   * Whether the replica can be announced, and its cache or its tracker will show if the file is
+   * gone.
+   */
+  private boolean isAtRest(CachedReplica replica, List<NodeId> hosts) {
+    Attributes file = replica.file();
+    return !files.isFetching(replica)
+        && (file.hasOrigin() || (hosts.contains(file.home()) && !file.layout().hasSeveralParts()));
+  }
+
   private void audit(List<CachedReplica> replicas) {
-    peers.announce(
+    announcements.announce(
         replicas.stream().filter(one -> one.isWhole() || !files.isFetching(one)).toList());
     Set<CachedReplica> lost = ConcurrentHashMap.newKeySet();
     Set<CachedReplica> suspects = suspects(replicas);
+    due.addAll(suspects);
     forEach(suspects, replica -> examine(replica, lost));
     suspects.retainAll(lost);
     suspects.removeIf(replica -> !restores.takeDemand(replica) && restores.awaitsHosts(replica));
@@ -206,16 +266,17 @@ final class ReplicaAudit implements AutoCloseable {
     }
     peers.living().stream().filter(byPrimary::containsKey).forEach(departures::watch);
     byPrimary.forEach(
-        (host, inodes) ->
-            peers.inBatches(
-                host,
-                inodes,
-                some ->
-                    restores.missingAt(host, some).stream()
-                        .map(cached::find)
-                        .filter(Objects::nonNull)
-                        .forEach(suspects::add)));
+        (host, inodes) -> {
+          if (!peers.inBatches(
+              host, inodes, some -> suspects.addAll(replicasOf(restores.missingAt(host, some))))) {
+            due.addAll(replicasOf(inodes));
+          }
+        });
     return suspects;
+  }
+
+  private List<CachedReplica> replicasOf(List<InodeId> inodes) {
+    return inodes.stream().map(cached::find).filter(Objects::nonNull).toList();
   }
 
   private void examine(CachedReplica replica, Set<CachedReplica> lost) {

@@ -21,8 +21,11 @@ import io.regionfs.store.LentRegion;
 import io.regionfs.store.PieceClaim;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -56,6 +59,10 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   private final CacheCalls calls;
   private final OriginFiles origins;
   private final PieceAdmission admission;
+  private final KeeperReads keeperReads;
+
+  /** Has all replicas that await pieces, or have none. */
+  private final Set<CachedReplica> unfinished = Collections.synchronizedSet(new LinkedHashSet<>());
 
   /**
    * The parts of a node that the cache borrows.
@@ -88,10 +95,13 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     this.threads = new FetchThreads(environment, regions);
     this.origins = new OriginFiles(host, this);
     this.admission = new PieceAdmission(this, cached);
+    this.keeperReads = new KeeperReads(this, cached);
     this.audit = new ReplicaAudit(host, this);
     this.prefetches = new Prefetches(environment, host.metadata, this);
     this.calls = new CacheCalls(this, cached, audit, prefetches);
     host.metadata.whenNodesChange(audit::onNodesChanged);
+    cached.whenEvicted(audit::onEvicted);
+    memory.whenRemoved(peers.tracker()::onRegionRemoved);
   }
 
   public CacheCalls calls() {
@@ -136,6 +146,10 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     boolean bucket = origins.isBucket(top);
     return queues.computeIfAbsent(
         top, key -> bucket ? threads.newBucketQueue() : threads.queueOfPieces(file));
+  }
+
+  KeeperReads keeperReads() {
+    return keeperReads;
   }
 
   Peers peers() {
@@ -193,7 +207,8 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
         cached.admit(
             claim, claim.file().hasOrigin() ? origins.describe(claim.file(), claim.first()) : null);
     if (replica != null) {
-      audit.onReplicaBegun();
+      unfinished.add(replica);
+      audit.onAdmitted(replica);
     }
     return replica;
   }
@@ -226,9 +241,14 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   boolean sweep() {
     long since = environment.nanos() - IDLE.toNanos();
     fetches.values().forEach(fetch -> fetch.endIfIdle(since));
-    for (CachedReplica replica : cached.all()) {
-      if (!replica.isWhole() && !isFetching(replica)) {
+    for (CachedReplica replica : List.copyOf(unfinished)) {
+      unfinished.remove(replica);
+      if (!replica.isWhole() && !replica.isEvicted() && !isFetching(replica)) {
         cached.releaseIfUnused(replica, since);
+      }
+      if (!replica.isEvicted()
+          && (replica.bytes() == 0 || replica.nextAwaited(0) < replica.pieces())) {
+        unfinished.add(replica);
       }
     }
     if (fetches.isEmpty()) {

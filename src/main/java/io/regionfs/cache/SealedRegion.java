@@ -24,6 +24,9 @@ final class SealedRegion extends ReadOnlyRegion {
   private final Attributes file;
   private final Upstream upstream;
 
+  /** Is used while this host has no replica. */
+  private final KeeperReads.@Nullable Reader atKeeper;
+
   /** Whether this open has been counted. */
   private final AtomicBoolean counted = new AtomicBoolean();
 
@@ -33,6 +36,7 @@ final class SealedRegion extends ReadOnlyRegion {
     this.cached = cached;
     this.file = file;
     this.upstream = new Upstream(files, file, 0, 0);
+    this.atKeeper = files.keeperReads().open(file, upstream);
     CachedReplica replica = cached.find(file.inode());
     if (replica != null) {
       cached.onOpened(replica);
@@ -48,6 +52,11 @@ final class SealedRegion extends ReadOnlyRegion {
     int count = readable(offset, length, staging);
     if (count > 0) {
       countMiss();
+      if (atKeeper != null && cached.find(file.inode()) == null) {
+        atKeeper.read(offset, count, staging);
+        sink.accept(staging.address(), count);
+        return;
+      }
       files.admission().onRead(file, offset, count);
     }
     // Each part arrives at the start of the buffer, so the last one comes first.
@@ -75,7 +84,11 @@ final class SealedRegion extends ReadOnlyRegion {
     CachedReplica replica = cached.find(file.inode());
     if (size() > 0 && (replica == null || !replica.isWhole())) {
       countMiss();
-      checkVersion();
+      if (atKeeper != null && replica == null) {
+        atKeeper.prepare();
+      } else {
+        checkVersion();
+      }
     }
     files.origins().opened(file.inode());
   }
@@ -148,6 +161,9 @@ final class SealedRegion extends ReadOnlyRegion {
 
   @Override
   public void close() {
+    if (atKeeper != null) {
+      atKeeper.close();
+    }
     upstream.close();
   }
 }

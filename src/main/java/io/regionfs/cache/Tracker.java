@@ -1,15 +1,21 @@
 package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CachedAt;
+import io.regionfs.proto.CachedList;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Knows which hosts have cached replicas of some files, in the order in which they began to fetch.
@@ -17,7 +23,10 @@ import java.util.concurrent.ConcurrentHashMap;
  * and no host waits for one that waits for it. Safe for use by many threads.
  */
 final class Tracker {
-  /** Hosts do not report evictions. They announce what they still have, more often than this. */
+  /**
+   * How long a session lasts without a call, and a replica that no session covers. Hosts up to
+   * 0.6.0 have no sessions.
+   */
   static final Duration MEMORY = Duration.ofMinutes(5);
 
   private static final int MOST_NAMED = 64;
@@ -26,6 +35,16 @@ final class Tracker {
   private static final int FEW_NAMED = 4;
 
   private record Heard(CachedAt replica, long heardNanos) {}
+
+  /** Covers the replicas that its host has announced since it began. */
+  private record Session(long id, long beganNanos, long heardNanos) {}
+
+  @GuardedBy("this")
+  private final Map<Integer, Session> sessions = new HashMap<>();
+
+  /** Since when there may be replicas that no session covers; null: there are none. */
+  @GuardedBy("this")
+  private @Nullable Long uncoveredSince;
 
   private final Environment environment;
   private final Map<Long, List<Heard>> chains = new ConcurrentHashMap<>();
@@ -60,6 +79,9 @@ final class Tracker {
   synchronized int note(CachedAt replica) {
     List<Heard> all = chains.computeIfAbsent(replica.getInode(), inode -> new ArrayList<>(2));
     Heard heard = new Heard(replica, environment.nanos());
+    if (!isCovered(heard)) {
+      onUncovered();
+    }
     for (int i = 0; i < all.size(); i++) {
       if (all.get(i).replica.equals(replica)) {
         all.set(i, heard);
@@ -69,6 +91,46 @@ final class Tracker {
     all.removeIf(one -> one.replica.getNode() == replica.getNode());
     all.add(heard);
     return all.size() - 1;
+  }
+
+  /** As {@code CacheCall.announce}. Returns whether it continues the host's session. */
+  synchronized boolean announce(CachedList list) {
+    long now = environment.nanos();
+    Session last = sessions.get(list.getNode());
+    boolean same = last != null && last.id == list.getSession();
+    if (list.getSession() != 0) {
+      sessions.put(
+          list.getNode(),
+          new Session(list.getSession(), last != null && same ? last.beganNanos : now, now));
+    }
+    if (!same) {
+      onUncovered();
+    }
+    list.getReplicasList().forEach(this::note);
+    list.getEvictedList().forEach(gone -> forget(gone.getInode(), one -> one.replica.equals(gone)));
+    return same;
+  }
+
+  /** Ends the sessions of the file's holders, so that they look for what this host has lost. */
+  void onRegionRemoved(InodeId file) {
+    List<Heard> all = chains.get(file.value());
+    if (all != null) {
+      synchronized (this) {
+        for (Heard one : all) {
+          sessions.remove(one.replica.getNode());
+        }
+        onUncovered();
+      }
+    }
+  }
+
+  private synchronized boolean isCovered(Heard heard) {
+    Session session = sessions.get(heard.replica.getNode());
+    return session != null && heard.heardNanos - session.beganNanos >= 0;
+  }
+
+  private synchronized void onUncovered() {
+    uncoveredSince = Objects.requireNonNullElse(uncoveredSince, environment.nanos());
   }
 
   /** Whether another host than this one may have a replica. */
@@ -82,17 +144,45 @@ final class Tracker {
   }
 
   void forgetSilent() {
-    for (long inode : chains.keySet()) {
-      forgetSilent(inode);
+    if (beginSearch()) {
+      chains.keySet().forEach(inode -> forget(inode, this::expire));
     }
   }
 
-  private synchronized void forgetSilent(long inode) {
-    long now = environment.nanos();
+  private synchronized boolean beginSearch() {
+    boolean due =
+        sessions.values().removeIf(session -> isOld(session.heardNanos))
+            || (uncoveredSince != null && isOld(uncoveredSince));
+    if (due) {
+      uncoveredSince = null;
+    }
+    return due;
+  }
+
+  /**
+   * Returns whether the replica is to be forgotten now. Otherwise sees to a later search, if it
+   * needs one.
+   */
+  private boolean expire(Heard heard) {
+    if (isCovered(heard)) {
+      return false;
+    }
+    boolean old = isOld(heard.heardNanos);
+    if (!old) {
+      onUncovered();
+    }
+    return old;
+  }
+
+  private boolean isOld(long nanos) {
+    return environment.nanos() - nanos > MEMORY.toNanos();
+  }
+
+  private synchronized void forget(long inode, Predicate<Heard> which) {
     chains.computeIfPresent(
         inode,
         (key, all) -> {
-          all.removeIf(one -> now - one.heardNanos > MEMORY.toNanos());
+          all.removeIf(which);
           return all.isEmpty() ? null : all;
         });
   }

@@ -12,6 +12,7 @@ import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -179,8 +180,17 @@ final class Upstream implements AutoCloseable {
     return true;
   }
 
+  /** Whether a program has needed bytes that no peer had. */
+  boolean hasReadOrigin() {
+    return loading.get();
+  }
+
+  static boolean isSmall(Attributes file) {
+    return file.size() <= SMALL_BYTES;
+  }
+
   static boolean isAllOfSmall(Attributes file, int length) {
-    return length == file.size() && length <= SMALL_BYTES;
+    return length == file.size() && isSmall(file);
   }
 
   /** Returns false unless these are all bytes of the file. */
@@ -244,7 +254,11 @@ final class Upstream implements AutoCloseable {
     }
     boolean keeperLoads = file.hasOrigin() && (number == 0 || !files.origins().loadsItself());
     List<CachedAt> named = new ArrayList<>(peers.join(file, number, ticket, keeperLoads));
-    if (number == 0 && named.size() > 1) { // it is no link of the chain: all would take the same
+    if (number == 0 && file.hasOrigin() && isSmall(file)) {
+      NodeId keeper =
+          peers.keeperOf(file, 0); // it gets the file, because the next reader asks only there
+      named.sort(Comparator.comparing(copy -> copy.getNode() != keeper.value()));
+    } else if (number == 0 && named.size() > 1) { // otherwise all readers would ask the same peer
       Collections.rotate(named, environment.random().nextInt(named.size()));
     }
     return named;

@@ -8,6 +8,7 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Connection;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -32,9 +33,24 @@ final class HomeConnection {
   private final KnownRound round;
   private final Window calls;
   private final Window transfers;
+  private final List<Spare> spares;
+
+  /** A further client, which connects only if reads of small files find all places taken. */
+  private record Spare(RpcClient client, Window calls) {}
+
+  /** So many that each processor can have a read in flight. */
+  static int sparesFor(int processors) {
+    return (processors - 1) / CALL_PLACES;
+  }
 
   HomeConnection(
-      Environment environment, Connection connection, RpcClient client, boolean knowsLayouts) {
+      Environment environment,
+      Connection connection,
+      RpcClient client,
+      List<RpcClient> spares,
+      boolean knowsLayouts) {
+    this.spares =
+        spares.stream().map(one -> new Spare(one, new Window(environment, CALL_PLACES))).toList();
     this.connection = connection;
     this.client = client;
     this.round = new KnownRound(environment);
@@ -102,6 +118,17 @@ final class HomeConnection {
       return send(request, deadline, abandoned);
     }
     boolean queues = !calls.tryEnter(1);
+    if (queues && request.getHome().hasReadFiles()) {
+      for (Spare spare : spares) {
+        if (spare.calls.tryEnter(1)) {
+          try {
+            return spare.client.call(request, deadline, abandoned);
+          } finally {
+            spare.calls.leave(1, true);
+          }
+        }
+      }
+    }
     if (queues && !calls.enter(1, deadline)) {
       throw new RpcException(RpcException.Outcome.NOT_SENT, "earlier calls are not answered");
     }

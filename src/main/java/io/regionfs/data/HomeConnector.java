@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,6 +53,9 @@ final class HomeConnector implements AutoCloseable {
 
   @GuardedBy("lock")
   private @Nullable RpcClient client;
+
+  @GuardedBy("lock")
+  private List<RpcClient> spares = List.of();
 
   @GuardedBy("lock")
   private @Nullable InetSocketAddress clientAddress;
@@ -133,6 +137,11 @@ final class HomeConnector implements AutoCloseable {
       }
       calls = transport.clientOf(home, node.rpc(), false);
       client = calls;
+      spares.forEach(RpcClient::close);
+      spares =
+          Stream.generate(() -> transport.clientOf(home, node.rpc(), false))
+              .limit(HomeConnection.sparesFor(environment.processors()))
+              .toList();
       clientAddress = node.rpc();
     }
     RpcTransport.Route route = transport.routeTo(node.rpc(), options.attempt());
@@ -149,6 +158,9 @@ final class HomeConnector implements AutoCloseable {
               environment,
               withLanes(node, route, connection, ticketed),
               ticketed,
+              ticketed.equals(calls)
+                  ? spares
+                  : spares.stream().map(spare -> withTicket(spare, connection)).toList(),
               node.knowsLayouts());
       current = made;
       proven = true;
@@ -191,8 +203,7 @@ final class HomeConnector implements AutoCloseable {
       requireOnlyClaim(node);
       return calls;
     }
-    RpcClient ticketed =
-        new AddressedClient(calls, Request.newBuilder().setTicket(connection.ticket()).build());
+    RpcClient ticketed = withTicket(calls, connection);
     Request.Builder introduction =
         Request.newBuilder().setSender(self.process()).setIntroduction(Ping.getDefaultInstance());
     try {
@@ -204,6 +215,10 @@ final class HomeConnector implements AutoCloseable {
     } catch (RpcException e) {
       throw new TransferException(Reason.DISCONNECTED, String.valueOf(e.getMessage()), e);
     }
+  }
+
+  private static RpcClient withTicket(RpcClient calls, Connection connection) {
+    return new AddressedClient(calls, Request.newBuilder().setTicket(connection.ticket()).build());
   }
 
   /** An older release does not say who it is. So no other living node may have its address. */
@@ -224,6 +239,7 @@ final class HomeConnector implements AutoCloseable {
     lock.lock();
     try {
       closed = true;
+      spares.forEach(RpcClient::close);
       HomeConnection link = current;
       if (link != null) {
         link.connection().close();

@@ -23,6 +23,7 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Ping;
+import io.regionfs.proto.ReadFiles;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Staged;
 import io.regionfs.proto.TakeOver;
@@ -269,12 +270,19 @@ public final class RemoteRegions implements Regions {
 
   @Override
   public Map<InodeId, byte[]> readSmall(List<InodeId> files, NodeId home) {
-    return smallFiles.read(files, home, false);
+    return smallFiles.read(files, home, ReadFiles.newBuilder());
   }
 
   /** All bytes of a small file from a host's cached replica; null if it cannot send them now. */
   public byte @Nullable [] readSmallCached(InodeId file, NodeId host) {
-    return smallFiles.read(List.of(file), host, true).get(file);
+    return smallFiles.read(List.of(file), host, ReadFiles.newBuilder().setCached(true)).get(file);
+  }
+
+  /** Whether {@link #readSmallCached} would find the file. */
+  public boolean hasSmallCached(InodeId file, NodeId host) {
+    return smallFiles
+        .read(List.of(file), host, ReadFiles.newBuilder().setCached(true).setWithoutBytes(true))
+        .containsKey(file);
   }
 
   @Override

@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
 final class SmallFileCalls implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(SmallFileCalls.class);
   private static final int BUFFER_BYTES = 1 << 20;
-  private static final int MOST_BUFFERS = 2;
+  private static final int LEAST_BUFFERS = 8;
 
   /**
    * A home keeps staged bytes at least twice as long. Afterwards, their key may stand for other
@@ -78,14 +78,10 @@ final class SmallFileCalls implements AutoCloseable {
   /**
    * See {@link Regions#readSmall}.
    *
-   * @param cached whether the host is asked for its cached replicas instead of its regions
+   * @param how the call without its files
    */
-  Map<InodeId, byte[]> read(List<InodeId> inodes, NodeId home, boolean cached) {
-    ReadFiles files =
-        ReadFiles.newBuilder()
-            .setCached(cached)
-            .addAllInodes(inodes.stream().map(InodeId::value).toList())
-            .build();
+  Map<InodeId, byte[]> read(List<InodeId> inodes, NodeId home, ReadFiles.Builder how) {
+    ReadFiles files = how.addAllInodes(inodes.stream().map(InodeId::value).toList()).build();
     Map<InodeId, byte[]> found = new HashMap<>();
     Long pause = refusing.get(home);
     if (pause == null || homes.environment().nanos() - pause >= 0) {
@@ -172,7 +168,7 @@ final class SmallFileCalls implements AutoCloseable {
   /** Null if there is none. The bytes then come in the reply. */
   @SuppressWarnings("MustBeClosedChecker") // closed by close() or giveBack()
   private synchronized @Nullable MappedBuffer takeBuffer() {
-    if (!idle.isEmpty() || buffers == MOST_BUFFERS || closed) {
+    if (!idle.isEmpty() || buffers >= LEAST_BUFFERS + homes.environment().processors() || closed) {
       return idle.poll();
     }
     try {

@@ -214,9 +214,7 @@ final class DataCalls {
             memory
                 .smallFiles()
                 .answer(
-                    ask,
-                    access,
-                    ask.getCached() ? memory.cached()::wholeRegion : memory::findOrNull));
+                    ask, access, ask.getCached() ? memory.cached()::useWhole : memory::findOrNull));
       }
       case EXPOSE -> {
         return expose(find(call), call, caller, access);

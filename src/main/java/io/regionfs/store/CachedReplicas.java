@@ -21,6 +21,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -80,6 +81,8 @@ public final class CachedReplicas implements AutoCloseable {
 
   private volatile long heldBytes;
 
+  private volatile Consumer<CachedReplica> whenEvicted = replica -> {};
+
   /** What the kernel has given to regions, and the budget does not know yet. */
   private volatile long uncountedBytes;
 
@@ -113,10 +116,16 @@ public final class CachedReplicas implements AutoCloseable {
     return replica != null && replica.number() == number ? replica.region() : null;
   }
 
-  /** Null unless the file has a whole replica here. */
-  public @Nullable LentRegion wholeRegion(InodeId inode) {
+  /** For a peer that reads all of a small file. Null unless it has a whole replica here. */
+  public @Nullable LentRegion useWhole(InodeId inode) {
     CachedReplica replica = find(inode);
-    return replica != null && replica.isWhole() ? replica.region() : null;
+    if (replica == null || !replica.isWhole()) {
+      return null;
+    }
+    if (replica.file().hasOrigin()) {
+      onRead(replica, 0, replica.lengthOf(0));
+    }
+    return replica.region();
   }
 
   /** Null if the region is no cached replica. */
@@ -127,6 +136,11 @@ public final class CachedReplicas implements AutoCloseable {
 
   public Collection<CachedReplica> all() {
     return replicas.values();
+  }
+
+  /** The listener runs under the monitor, and must not wait. */
+  public void whenEvicted(Consumer<CachedReplica> listener) {
+    whenEvicted = listener;
   }
 
   public Counts counts() {
@@ -328,6 +342,7 @@ public final class CachedReplicas implements AutoCloseable {
     replicas.remove(replica.inode());
     replica.admitted().forEach(this::remove);
     leaving.add(replica.inode());
+    whenEvicted.accept(replica);
     return true;
   }
 

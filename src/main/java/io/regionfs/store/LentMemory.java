@@ -72,6 +72,7 @@ public final class LentMemory implements Regions {
   private final LoopbackAtomics loopback;
   private final Staging staging;
   private final SmallFileReplies smallFiles;
+  private volatile Consumer<InodeId> whenRemoved = inode -> {};
   private final IntFunction<TransferBuffer> buffers;
 
   private final long generation;
@@ -333,6 +334,11 @@ public final class LentMemory implements Regions {
 
   public SmallFileReplies smallFiles() {
     return smallFiles;
+  }
+
+  /** The listener hears of each region that ends or moves away. It must not wait. */
+  public void whenRemoved(Consumer<InodeId> listener) {
+    whenRemoved = listener;
   }
 
   /**
@@ -669,6 +675,7 @@ public final class LentMemory implements Regions {
    */
   private void remove(InodeId inode, LentRegion region, boolean deleted, Runnable end) {
     if (regions.remove(inode, region)) {
+      whenRemoved.accept(inode);
       ChangeOrder order = region.changes().order();
       if (order != null) {
         order.regionRemoved(deleted);

@@ -29,14 +29,40 @@ public final class SmallFileReplies implements AutoCloseable {
 
   private static final int ENVELOPE_BYTES = 1024;
 
-  private final Staging staging;
+  /** Enough for one small file. Data loaders of all hosts ask for many of these at once. */
+  private static final int SHORT_STAGE_BYTES = 260 << 10;
+
+  private final Stages staging;
 
   /** Read-only hosts reach only memory of their own protection domain. */
-  private final Staging stagingOfReadOnlyHosts;
+  private final Stages stagingOfReadOnlyHosts;
+
+  private record Stages(Staging shortOnes, Staging longOnes) {
+    Stages(Environment environment, Fabric fabric, Access access) {
+      this(
+          new Staging(
+              environment, fabric, access, SHORT_STAGE_BYTES, 16 + environment.processors()),
+          new Staging(environment, fabric, access));
+    }
+
+    Staging.Stage take(int bytes) {
+      return (bytes <= SHORT_STAGE_BYTES ? shortOnes : longOnes).take(bytes);
+    }
+
+    void release(long token) {
+      shortOnes.release(token);
+      longOnes.release(token);
+    }
+
+    void close() {
+      shortOnes.close();
+      longOnes.close();
+    }
+  }
 
   SmallFileReplies(Environment environment, Fabric fabric) {
-    this.staging = new Staging(environment, fabric, Access.REMOTE_READ);
-    this.stagingOfReadOnlyHosts = new Staging(environment, fabric, Access.READ_ONLY_HOSTS);
+    this.staging = new Stages(environment, fabric, Access.REMOTE_READ);
+    this.stagingOfReadOnlyHosts = new Stages(environment, fabric, Access.READ_ONLY_HOSTS);
   }
 
   /**
@@ -45,12 +71,16 @@ public final class SmallFileReplies implements AutoCloseable {
    */
   public FileBytesList.Builder answer(
       ReadFiles ask, Access access, Function<InodeId, @Nullable LentRegion> regions) {
-    Staging stages = access == Access.READ_ONLY_HOSTS ? stagingOfReadOnlyHosts : staging;
+    Stages stages = access == Access.READ_ONLY_HOSTS ? stagingOfReadOnlyHosts : staging;
     ask.getReleasedList().forEach(stages::release);
     Map<Long, byte[]> files = new LinkedHashMap<>();
     int size = ENVELOPE_BYTES;
     for (long inode : ask.getInodesList()) {
       LentRegion region = regions.apply(new InodeId(inode));
+      if (region != null && ask.getWithoutBytes()) {
+        files.put(inode, new byte[0]);
+        continue;
+      }
       byte[] bytes =
           region == null ? null : region.copy(RpcTransport.MAX_CALL_BYTES - size - ENTRY_BYTES);
       if (bytes != null) {

@@ -63,12 +63,14 @@ public final class Staging implements AutoCloseable {
   private final Environment environment;
   private final Fabric fabric;
   private final Access access;
+  private final long commonBytes;
+  private final int mostIdle;
 
   /** In the order in which they were taken. */
   @GuardedBy("this")
   private final Map<Long, Stage> held = new LinkedHashMap<>();
 
-  /** Unused memory, in pieces of {@link #COMMON_BYTES}. */
+  /** Unused memory, in pieces of {@link #commonBytes}. */
   @GuardedBy("this")
   private final Deque<RegisteredMemory> idle = new ArrayDeque<>();
 
@@ -83,6 +85,16 @@ public final class Staging implements AutoCloseable {
   private long lastToken;
 
   Staging(Environment environment, Fabric fabric, Access access) {
+    this(environment, fabric, access, COMMON_BYTES, MOST_IDLE);
+  }
+
+  /**
+   * @param commonBytes the least size of a stage; {@code mostIdle} of that size are kept for their
+   *     next use
+   */
+  Staging(Environment environment, Fabric fabric, Access access, long commonBytes, int mostIdle) {
+    this.commonBytes = commonBytes;
+    this.mostIdle = mostIdle;
     this.environment = environment;
     this.lastToken = environment.random().nextLong(1, Long.MAX_VALUE / 2);
     this.access = access;
@@ -98,7 +110,7 @@ public final class Staging implements AutoCloseable {
     if (length <= 0 || length > MAX_BYTES) {
       throw new FsException(Errno.EINVAL, "no " + length + " bytes can be staged");
     }
-    long size = Math.max(length, COMMON_BYTES);
+    long size = Math.max(length, commonBytes);
     dropExpired(environment.nanos(), size);
     @Nullable RegisteredMemory memory = reserve(size);
     if (memory == null) {
@@ -121,7 +133,7 @@ public final class Staging implements AutoCloseable {
     if (closed) {
       throw new FsException(Errno.EIO, "the home is shutting down");
     }
-    if (size == COMMON_BYTES && !idle.isEmpty()) {
+    if (size == commonBytes && !idle.isEmpty()) {
       return idle.pop();
     }
     if (bytes + size > MOST_BYTES) {
@@ -181,7 +193,7 @@ public final class Staging implements AutoCloseable {
    */
   public void giveBack(Stage stage) {
     synchronized (this) {
-      if (!closed && stage.memory().length() == COMMON_BYTES && idle.size() < MOST_IDLE) {
+      if (!closed && stage.memory().length() == commonBytes && idle.size() < mostIdle) {
         idle.push(stage.memory());
         return;
       }

@@ -24,6 +24,7 @@ import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.store.BackupReplicas;
 import io.regionfs.store.CacheStatus;
+import io.regionfs.store.CachedReplica;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentStatus;
 import io.regionfs.threads.DaemonThreads;
@@ -162,7 +163,8 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   }
 
   private boolean isCached(long inode) {
-    return lent.cached().wholeRegion(new InodeId(inode)) != null;
+    CachedReplica replica = lent.cached().find(new InodeId(inode));
+    return replica != null && replica.isWhole();
   }
 
   private static ReplicaCounts.Builder counts(CacheStatus cache) {

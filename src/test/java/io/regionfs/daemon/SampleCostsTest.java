@@ -1,0 +1,144 @@
+package io.regionfs.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.fs.OpenDirectory;
+import io.regionfs.simulation.Network;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The calls that the small files of a cache cost, on large hosts that have listed them. */
+class SampleCostsTest {
+  private static final int FILES = 300;
+  private static final int BYTES = 40_000;
+
+  private final SimulatedCluster cluster = new SimulatedCluster(SimulatedCluster.SEED);
+  private final List<byte[]> contents = new ArrayList<>();
+  private final NodeHost keeper;
+  private final NodeHost reader;
+  private final TestCache cache;
+
+  /** The files that {@link #keeper} keeps. */
+  private final List<Integer> remote;
+
+  SampleCostsTest(@TempDir Path origin) throws IOException {
+    cluster.useProcessors(64);
+    keeper = cluster.add(64 << 20);
+    reader = cluster.add(64 << 20);
+    cluster.pass(Duration.ofSeconds(5));
+    for (int i = 0; i < FILES; i++) {
+      contents.add(TestCache.write(origin.resolve("f" + i), BYTES, i));
+    }
+    cache = new TestCache(cluster, keeper, origin.toRealPath());
+    cache.refresh(keeper);
+    try (OpenDirectory listing = reader.files().openDirectory(cache.top)) {
+      listing.list(0, (name, inode, type, cookie) -> true);
+    }
+    IntStream.range(0, FILES).forEach(i -> assertThat(cache.read(keeper, "f" + i)).hasSize(BYTES));
+    remote =
+        IntStream.range(0, FILES)
+            .filter(i -> keeper.lent().cached().find(cache.inode(keeper, "f" + i)) != null)
+            .boxed()
+            .toList();
+    cluster.pass(Duration.ofSeconds(20));
+  }
+
+  @AfterEach
+  void end() throws IOException {
+    cluster.close();
+  }
+
+  private void read(int file) {
+    assertThat(Arrays.mismatch(cache.read(reader, "f" + file), contents.get(file))).isEqualTo(-1);
+  }
+
+  private List<Network.Call> callsAboutFiles() {
+    return cluster.network.record(
+        call ->
+            (call.request().hasQuery() && !call.request().getQuery().hasNodes())
+                || call.request().hasOperation()
+                || call.request().hasHome());
+  }
+
+  private static boolean readsFiles(Network.Call call) {
+    return call.request().getHome().hasReadFiles();
+  }
+
+  @Test
+  void aSampleCostsOneCallToItsKeeperAndLeavesNoCopy() {
+    read(remote.get(0));
+    List<Network.Call> calls = callsAboutFiles();
+    IntStream.range(0, FILES).forEach(this::read);
+    assertThat(calls).filteredOn(call -> !readsFiles(call)).isEmpty();
+    assertThat(calls).hasSameSizeAs(remote);
+    assertThat(reader.lent().cached().all()).hasSize(FILES - remote.size());
+
+    calls.clear();
+    remote.forEach(file -> cache.open(reader, "f" + file).close());
+    assertThat(calls.get(remote.size() - 1).request().getHome().getReadFiles().getWithoutBytes())
+        .as("opens without reads stop fetching")
+        .isTrue();
+
+    int changed = remote.get(0);
+    contents.set(changed, TestCache.write(cache.origin.resolve("f" + changed), BYTES, -1));
+    List.copyOf(keeper.lent().cached().all()).forEach(keeper.lent().cached()::evict);
+    read(changed);
+  }
+
+  @Test
+  void eachProcessorHasAReadInFlight() {
+    read(remote.get(0));
+    List<Network.Call> calls = cluster.network.record(SampleCostsTest::readsFiles);
+    Runnable deliver = cluster.network.holdReplies(SampleCostsTest::readsFiles);
+    var reads =
+        remote.stream().limit(64).map(file -> cluster.runInBackground(() -> read(file))).toList();
+    cluster.pass(Duration.ofMillis(200));
+    assertThat(calls)
+        .hasSize(64)
+        .allMatch(call -> call.request().getHome().getReadFiles().getOneSided());
+    deliver.run();
+    reads.forEach(cluster::join);
+  }
+
+  @Test
+  void afterAnElectionOneCallRenewsEachPage() {
+    cluster.consensus.elect();
+    cluster.pass(Duration.ofSeconds(5));
+    List<Network.Call> calls =
+        cluster.network.record(
+            call -> call.request().getQuery().hasList() || call.request().getQuery().hasLookup());
+    IntStream.range(0, FILES).forEach(this::read);
+    assertThat(calls).hasSize(2).allMatch(call -> call.request().getQuery().getList().hasKnown());
+    var again = calls.get(0).request().getQuery();
+    assertThat(cluster.consensus.answer(again).getPage())
+        .matches(page -> page.getEntriesCount() == 0 && page.getUnchangedCount() > 0);
+  }
+
+  @Test
+  void copiesAtRestAreNotAnnouncedAgainButStayKnown() throws IOException {
+    int file = remote.get(0);
+    List.copyOf(keeper.lent().cached().all()).forEach(keeper.lent().cached()::evict);
+    assertThat(cluster.operator().prefetch(reader, List.of(cache.inode(reader, "f" + file)), BYTES))
+        .allMatch(outcome -> outcome.error().isEmpty());
+    cluster.pass(Duration.ofSeconds(20));
+    List<Network.Call> calls =
+        cluster.network.record(
+            call -> call.request().getHome().getCache().getAnnounce().getReplicasCount() > 0);
+    cluster.pass(Duration.ofMinutes(6));
+    assertThat(calls).isEmpty();
+
+    Files.delete(cache.origin.resolve("f" + file));
+    assertThat(cache.read(keeper, "f" + file)).isEqualTo(contents.get(file));
+  }
+}
