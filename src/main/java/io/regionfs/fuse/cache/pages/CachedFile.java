@@ -70,6 +70,8 @@ final class CachedFile {
   /** Whether a lock has corrected the size under a lease that has not ended since. */
   volatile boolean sizeFollowed;
 
+  volatile boolean sealed;
+
   /** The attributes that the kernel was told last. */
   private volatile @Nullable Attributes told;
 

@@ -22,6 +22,12 @@ final class CachedFiles {
   /** Files that were overwritten in large pieces. The last bits of a number are its index. */
   private final AtomicLongArray streamed = new AtomicLongArray(MOST_STREAMED);
 
+  /**
+   * Closed sealed files with current pages may be millions. Each is a bit in the word for 64 inode
+   * numbers.
+   */
+  private final ConcurrentHashMap<Long, Long> closedSealed = new ConcurrentHashMap<>();
+
   private final MountedKernel kernel;
 
   CachedFiles(MountedKernel kernel) {
@@ -71,9 +77,30 @@ final class CachedFiles {
   }
 
   void release(CachedFile file) {
-    if (!file.isCurrent() || files.mappingCount() > MOST) {
+    if (file.sealed && file.isCurrent()) {
+      closedSealed.merge(file.inode.value() / Long.SIZE, 1L << file.inode.value(), (a, b) -> a | b);
+    }
+    if (file.sealed && !file.isCurrent()) { // also if it was revoked just now
+      forgetSealed(file.inode);
+    }
+    if (file.sealed || !file.isCurrent() || files.mappingCount() > MOST) {
       removeIfClosed(file.inode);
     }
+  }
+
+  /** Whether the pages of a sealed file have been current since it was closed. */
+  boolean isSealedCurrent(InodeId inode) {
+    return (closedSealed.getOrDefault(inode.value() / Long.SIZE, 0L) & (1L << inode.value())) != 0;
+  }
+
+  void forgetSealed(InodeId inode) {
+    long others = ~(1L << inode.value());
+    closedSealed.computeIfPresent(
+        inode.value() / Long.SIZE, (key, word) -> (word & others) == 0 ? null : word & others);
+  }
+
+  void forgetAllSealed() {
+    closedSealed.clear();
   }
 
   void removeIfClosed(InodeId inode) {

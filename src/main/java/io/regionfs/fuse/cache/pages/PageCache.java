@@ -214,6 +214,9 @@ public final class PageCache {
       } else if (cached || (stores && state.size.least() == 0)) {
         state.size.mayBe(KernelFile.ANY);
       }
+      if (cached && enabled && exact && known != null && known.isSealed()) {
+        beginSealed(known, generation);
+      }
       // Pages that were read while nobody could change them have no twins.
       boolean current = !write && revalidation.isTrusted(state);
       keepsPages |= current;
@@ -226,6 +229,14 @@ public final class PageCache {
       }
       if (cached && (!leased || !exact || state.neverCurrent)) {
         dropAttributes.accept(state.inode);
+      }
+    }
+
+    private void beginSealed(Attributes known, long generation) {
+      state.sealed = true;
+      keepsPages |= known.hasOrigin(); // such an inode never had other bytes
+      if (files.isSealedCurrent(state.inode)) {
+        state.confirm(generation);
       }
     }
 
@@ -498,6 +509,7 @@ public final class PageCache {
   /** The lease has ended because of this node's own command. Does not wait. */
   public void revoke(InodeId inode) {
     CachedFile open = revoke(files.find(inode));
+    files.forgetSealed(inode);
     if (open != null) {
       unleased.willRead(open);
     }
@@ -506,6 +518,7 @@ public final class PageCache {
   /** The lease has ended, and another host may write the file next. Waits for a moment at most. */
   public void recall(InodeId inode) {
     CachedFile open = revoke(files.find(inode));
+    files.forgetSealed(inode);
     if (open != null) {
       unleased.drop(List.of(open));
     }
@@ -514,6 +527,7 @@ public final class PageCache {
   /** As {@link #recall}, for all files. */
   public void recallAll() {
     List<CachedFile> open = files.all().stream().filter(file -> revoke(file) != null).toList();
+    files.forgetAllSealed();
     if (!open.isEmpty()) {
       unleased.drop(open);
     }
@@ -521,6 +535,7 @@ public final class PageCache {
 
   /** The kernel has forgotten the inode, and with it the pages. */
   public void forgotten(InodeId inode) {
+    files.forgetSealed(inode);
     files.removeIfClosed(inode);
   }
 
