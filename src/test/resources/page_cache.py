@@ -1,4 +1,5 @@
 """Programs of PageCacheIT. Arguments: a function, one file as its home and as this host see it, this node's process."""
+import concurrent.futures
 import errno
 import fcntl
 import mmap
@@ -318,6 +319,16 @@ def killed():
     until('pages are dropped and read', lambda: cost()[0] > before + 100)
     os.kill(int(node), signal.SIGKILL)
     assert [os.waitpid(reader, 0)[1] for reader in readers] == [0] * 4
+
+
+def epochs():
+    """The arguments are a directory of samples, and its cached or sealed copy."""
+    def compare(sample):
+        with open(f'{there}/{sample}', 'rb') as original, open(f'{here}/{sample}', 'rb') as copy:
+            assert copy.read() == original.read(), sample
+
+    with concurrent.futures.ThreadPoolExecutor(64) as readers:
+        free(lambda: list(readers.map(compare, os.listdir(there))))
 
 
 globals()[name]()

@@ -52,7 +52,7 @@ public record FuseOptions(
 
   static FuseOptions defaultsOf(int uid) {
     return new FuseOptions(
-        Math.max(LEAST_MAX_THREADS, Runtime.getRuntime().availableProcessors()),
+        Math.max(LEAST_MAX_THREADS, 2 * Runtime.getRuntime().availableProcessors()),
         uid == ROOT,
         false,
         Transport.THREADS,

@@ -117,6 +117,16 @@ final class ClusterFixture implements AutoCloseable {
     return new ClusterFixture(hosts, replicas, List.of("--user", "--without", "after-6.8"));
   }
 
+  /** Starts a host's node again, behind a command such as env(1). */
+  void restartBehind(int host, Object... command) throws IOException, InterruptedException {
+    cluster("kill", host).succeeded();
+    shell
+        .run(
+            Shell.words(
+                new Object[] {Shell.TOP.resolve("scripts/cluster"), "start", host}, command))
+        .succeeded();
+  }
+
   /** Hosts with several interfaces, and a secret. */
   static ClusterFixture withLinks(int hosts, int links, Object... mountOptions)
       throws IOException, InterruptedException {

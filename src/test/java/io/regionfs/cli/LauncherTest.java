@@ -93,6 +93,14 @@ class LauncherTest {
   }
 
   @Test
+  void theYoungGenerationGrowsWithTheHostUnlessTheHeapIsSmall() throws Exception {
+    setProcessors(40);
+    assertThat(launch("mount -f", "REGIONFS_JAVA_OPTS=-Xmx16g")).contains("NewSize=64m");
+    assertThat(launch("mount -f", "REGIONFS_JAVA_OPTS=-Xmx64m")).doesNotContain("NewSize=64m");
+    assertThat(launch("status")).doesNotContain("NewSize=64m");
+  }
+
+  @Test
   void theVariableGivesC2ToASmallHost() throws Exception {
     assertThat(launch("mount -f", "REGIONFS_COMPILER=c2")).contains(C2);
     assertThat(launch("status", "REGIONFS_COMPILER=c2")).contains(C1);

@@ -15,7 +15,9 @@ public interface FuseChannel extends ReplyChannel, AutoCloseable {
   /** Called when other threads can see which request the calling thread serves. */
   default void noted() {}
 
-  /** Whether a thread receives a request only after the previous one was {@link #noted}. */
+  /**
+   * Whether a node's request to itself is served only after all earlier ones were {@link #noted}.
+   */
   default boolean takesTurns() {
     return false;
   }

@@ -36,10 +36,11 @@ public final class FuseLimits {
    * The most asynchronous requests (read-ahead of mapped files, aio) that the kernel may have in
    * progress.
    */
-  public static final int MAX_BACKGROUND = 64;
+  public static final int MAX_BACKGROUND =
+      Math.max(64, 4 * Runtime.getRuntime().availableProcessors());
 
   /** From this number of asynchronous requests on, the kernel holds further ones back. */
-  public static final int CONGESTION_THRESHOLD = 48;
+  public static final int CONGESTION_THRESHOLD = MAX_BACKGROUND / 4 * 3;
 
   private FuseLimits() {}
 }

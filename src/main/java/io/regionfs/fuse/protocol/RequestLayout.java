@@ -20,7 +20,7 @@ public final class RequestLayout {
     public static final int LENGTH = 0;
     public static final int OPCODE = LENGTH + 4;
     public static final int UNIQUE = OPCODE + 4;
-    static final int NODE = UNIQUE + 8;
+    public static final int NODE = UNIQUE + 8;
     static final int UID = NODE + 8;
     static final int GID = UID + 4;
     public static final int PID = GID + 4;

@@ -49,7 +49,11 @@ public final class PollingTurn implements AutoCloseable {
    */
   private static final int OFTEN = ALWAYS * 5 / 8;
 
+  /** One thread cannot keep up, however quick the requests are. */
+  private static final int NEARLY_ALWAYS = ALWAYS * 15 / 16;
+
   private final KernelTimer timer = new KernelTimer();
+  private final boolean parallel;
 
   @GuardedBy("this")
   private @Nullable Thread holder;
@@ -93,6 +97,13 @@ public final class PollingTurn implements AutoCloseable {
   /** A moving average of how long a request takes. */
   @GuardedBy("this")
   private long averageNanos;
+
+  /**
+   * @param parallel whether threads without the turn take requests that wait
+   */
+  PollingTurn(boolean parallel) {
+    this.parallel = parallel;
+  }
 
   /** Waits until it is the calling thread's turn. */
   void take() {
@@ -181,7 +192,7 @@ public final class PollingTurn implements AutoCloseable {
     boolean meets = (caller == 0 || caller != lastCaller) && (waited || !serving.isEmpty());
     lastCaller = caller == 0 ? lastCaller : caller;
     meetings += ((meets ? ALWAYS : 0) - meetings) / 16;
-    if (averageNanos > QUICK_NANOS && meetings > OFTEN && taken % PROBE_EVERY != 0) {
+    if (isOverloaded() && taken % PROBE_EVERY != 0) {
       giveUp();
       wakeSuccessor();
       return false;
@@ -195,6 +206,11 @@ public final class PollingTurn implements AutoCloseable {
       waiting.pop().release();
     }
     return true;
+  }
+
+  @GuardedBy("this")
+  private boolean isOverloaded() {
+    return averageNanos > QUICK_NANOS ? meetings > OFTEN : parallel && meetings > NEARLY_ALWAYS;
   }
 
   /** The calling thread will receive no more requests. */

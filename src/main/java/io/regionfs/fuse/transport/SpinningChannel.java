@@ -2,25 +2,39 @@ package io.regionfs.fuse.transport;
 
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.RequestLayout.Header;
+import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /**
  * The open /dev/fuse of one mount. The thread that has the {@link PollingTurn} polls for a while
  * before it sleeps: a thread that is awake receives a request 30 to 50 µs earlier than one that
  * must be woken. All other threads leave the device alone, so the kernel wakes none of them in
- * vain. Thread-safe.
+ * vain.
+ *
+ * <p>On a large host, a thread that has served a request without the turn first takes any request
+ * that waits. So under load there are as many receivers as busy threads, and none has to be woken.
+ * Thread-safe.
  */
 public final class SpinningChannel extends NonBlockingChannel {
   /** How long the thread polls after a request before it sleeps. */
   private static final long SPIN_NANOS = 100_000;
 
+  private static final int LARGE_HOST_PROCESSORS = 8;
   private static final int POLLFD_BYTES = 8;
   private static final int EVENTS = 4;
   private static final LibC LIBC = LibC.INSTANCE;
 
   private final int fd;
-  private final PollingTurn turn = new PollingTurn();
+  private final boolean parallel =
+      Runtime.getRuntime().availableProcessors() >= LARGE_HOST_PROCESSORS;
+  private final PollingTurn turn = new PollingTurn(parallel);
+  private final ThreadLocal<Receiver> receivers = ThreadLocal.withInitial(Receiver::new);
+
+  /** Parallel receivers share it from before they read a request until that is noted. */
+  private final ReentrantReadWriteLock unnoted = new ReentrantReadWriteLock();
+
   private final PollingBudget budget = new PollingBudget(System.nanoTime());
 
   /** Whether the last request was there already. Only the thread that has the turn uses this. */
@@ -31,6 +45,13 @@ public final class SpinningChannel extends NonBlockingChannel {
 
   /** A struct pollfd, for the thread that has the turn. */
   private final long pollfd = Memory.allocate(POLLFD_BYTES);
+
+  private static final class Receiver {
+    boolean hasTurn;
+
+    /** The address of its request while it shares {@link #unnoted}; otherwise 0. */
+    long request;
+  }
 
   /**
    * @param fd of /dev/fuse; the constructor sets O_NONBLOCK
@@ -43,11 +64,17 @@ public final class SpinningChannel extends NonBlockingChannel {
   @Override
   @SuppressWarnings("ThreadPriorityCheck") // see where it yields
   public int receive(long address, int capacity) {
+    Receiver me = receivers.get();
+    int waiting = parallel && !me.hasTurn ? tryReceive(me, address, capacity) : DeviceChannel.NONE;
+    if (waiting != DeviceChannel.NONE) {
+      return waiting;
+    }
     turn.take();
+    me.hasTurn = true;
     waited = true;
     long until = System.nanoTime() + SPIN_NANOS;
     while (true) {
-      int length = device.tryReceive(address, capacity);
+      int length = tryReceive(me, address, capacity);
       if (length == END) {
         turn.leave();
         return END;
@@ -69,6 +96,38 @@ public final class SpinningChannel extends NonBlockingChannel {
     }
   }
 
+  private int tryReceive(Receiver me, long address, int capacity) {
+    if (!parallel) {
+      return device.tryReceive(address, capacity);
+    }
+    unnoted.readLock().lock();
+    try {
+      int length = device.tryReceive(address, capacity);
+      me.request = length == END || length == DeviceChannel.NONE ? 0 : address;
+      return length;
+    } finally {
+      if (me.request == 0) {
+        unnoted.readLock().unlock();
+      }
+    }
+  }
+
+  /** A {@link SelfRequest} and an INTERRUPT rely on all earlier requests being noted. */
+  @SuppressWarnings("LockNotBeforeTry") // it only waits for those that share the lock
+  private void endReceiving(Receiver me) {
+    if (me.request == 0) {
+      return;
+    }
+    int opcode = Memory.getInt(me.request + Header.OPCODE);
+    boolean ofRoot = Memory.getLong(me.request + Header.NODE) == InodeId.ROOT.value();
+    me.request = 0;
+    unnoted.readLock().unlock();
+    if (opcode == Opcode.INTERRUPT || (opcode == Opcode.GETXATTR && ofRoot)) {
+      unnoted.writeLock().lock();
+      unnoted.writeLock().unlock();
+    }
+  }
+
   /** Read-ahead and asynchronous I/O name a thread that does not wait for them. */
   private static int callerOf(long request) {
     int opcode = Memory.getInt(request + Header.OPCODE);
@@ -79,7 +138,9 @@ public final class SpinningChannel extends NonBlockingChannel {
 
   @Override
   public void noted() {
-    boolean unused = turn.taken(waited, caller);
+    Receiver me = receivers.get();
+    me.hasTurn = me.hasTurn && turn.taken(waited, caller);
+    endReceiving(me);
   }
 
   @Override
@@ -95,6 +156,7 @@ public final class SpinningChannel extends NonBlockingChannel {
 
   @Override
   public void leave() {
+    endReceiving(receivers.get());
     turn.leave();
   }
 

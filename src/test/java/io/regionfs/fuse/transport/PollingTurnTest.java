@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 public class PollingTurnTest {
   private static final int SECONDS = 60;
 
-  private final PollingTurn turn = new PollingTurn();
+  private final PollingTurn turn = new PollingTurn(false);
   private final BlockingQueue<String> events = new ArrayBlockingQueue<>(16);
 
   @AfterEach
