@@ -1,4 +1,4 @@
-# What the parts 'peers', 'programs' and 'jobs' of scripts/bench share: hosts with RegionFS and its peers. Sourced, never run.
+# What the parts 'peers', 'programs', 'uses' and 'jobs' of scripts/bench share: hosts with RegionFS and its peers. Sourced, never run.
 # shellcheck shell=bash
 : "${here:?}" "${peers?}" # from the part, and from scripts/bench
 
@@ -156,4 +156,25 @@ start_filesystems() {
   say "$host_count hosts with regionfs $peers"
   start_regionfs "$1"
   start_peers
+}
+
+# start_variant NAME SCRIPTS MIB OPTION...: a further cluster of RegionFS.
+variants=()
+# shellcheck disable=SC2034 # as above
+start_variant() {
+  local -x REGIONFS_CLUSTER_DIR=${disk:?}/$1
+  "$2/cluster" up "$host_count" --memory "${3}M" "${service[@]}" "${@:4}"
+  one[$1]=$(mount_of regionfs 1) two[$1]=$(mount_of regionfs 2)
+  variants+=("$1")
+}
+
+# start_users MIB: a cluster of an ordinary user for each release of Linux in $users.
+start_users() {
+  local release
+  chmod 755 "$disk"
+  chmod 1777 /dev/shm # of this namespace; Python keeps its semaphores there
+  for release in ${users?}; do
+    start_variant "user_$release" "$here" "$1" --user --without "after-$release"
+    [ -z "${against?}" ] || start_variant "user_${release}_against" "$against/scripts" "$1" --user --without "after-$release"
+  done
 }

@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 import jobs_report
-from rows import WITHOUT_TARGET, WORKLOADS
+from rows import PEERS, USES, WITHOUT_TARGET, WORKLOADS
 
 out, rounds, election, target = sys.argv[1], int(sys.argv[2]), float(sys.argv[3]), sys.argv[4]
 figures = {}
@@ -233,6 +233,19 @@ def lanes() -> None:
     measured = loaded("lanes.4k")
     figures["lanes_read_4k"] = {
         "ratio": of_rates(measured), "at_least": 0.95, "per_s": measured["per_s"], "one_link_per_s": measured["baseline_per_s"]}
+
+
+def uses(flow: str) -> None:
+    def seconds(filesystem: str) -> float:
+        return median_of(lambda r: number(f"uses/{flow}.{filesystem}.{r}"))
+
+    measured = [name for name in Path(path("uses/done")).read_text().split() if there(f"uses/{flow}.{name}.1")]
+    beside = {f"{name}_s": seconds(name) for name in ("tmpfs", *measured) if name == "tmpfs" or name in PEERS}
+    for ours in (name for name in measured if name not in PEERS):
+        who, least = ("root", 1.2) if ours == "regionfs" else (ours, 0.8)
+        figures[f"uses_{flow}_{who}"] = {
+            "ratio": seconds("tmpfs") / seconds(ours), **({"at_least": least} if flow == "weights" else {}),
+            "regionfs_s": seconds(ours), **beside}
 
 
 def evict(limit):
@@ -568,6 +581,9 @@ if os.path.exists(path("sealed.done")):
     sealed()
 if os.path.exists(path("lanes.done")):
     lanes()
+if there("uses/done"):
+    for use in USES:
+        uses(use)
 if os.path.exists(path("evict.done")):
     evict("pool")
     evict("quota")

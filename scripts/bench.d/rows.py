@@ -62,6 +62,16 @@ JOBS = {
     "log": "appends to one log",
     "checkpoint": "checkpoint of 64 MiB"}
 
+USES = {
+    "checkpoint_write": "write a checkpoint",
+    "checkpoint_read": "read it on its host",
+    "weights": "send weights and map them",
+    "weights_again": "map them again",
+    "sealed_epoch": "first epoch over another host's sealed files",
+    "sealed_epoch_again": "second epoch over them",
+    "cache_epoch": "first epoch over a loaded cache",
+    "cache_epoch_again": "second epoch over it"}
+
 SECTIONS = (
     Section("peers", "Large transfers", {f"far_{kind}_1m": f"sequential remote {kind}s, MB/s" for kind in ("read", "write")}),
     Section("programs", "Programs on one host", {
@@ -92,6 +102,10 @@ SECTIONS = (
         **{f"far_{kind}_4k_{count}": f"random remote {text} of 4 KiB, {programs}, per s"
            for kind, text in (("read", "reads"), ("write", "writes"), ("synced", "`O_SYNC` writes"))
            for count, programs in PROGRAMS.items()}}),
+    Section("uses", "Checkpoints, weights and data sets", {
+        f"uses_{flow}_{who}": f"{label}, {text}" for flow, label in USES.items()
+        for who, text in (("root", "as root"), ("user_6.8", "as a user of Linux 6.8"), ("user_5.15", "as a user of Linux 5.15"))},
+        "Ratios are the speed to that of a tmpfs on each host. Weights reach it over one TCP connection."),
     Section("sealed", "Sealed files", {
         "sealed_8_hosts": "8 hosts read one sealed file over 400 Mbit/s, time vs. one host",
         "sealed_home_sends": "bytes that the home sends meanwhile, to the file's size",

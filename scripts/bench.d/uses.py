@@ -1,0 +1,62 @@
+"""Runs steps of a training job in a directory, and prints their seconds.
+
+    uses.py REGIONFS SENDER-ADDRESS MIB DIRECTORY STEP...
+"""
+import mmap
+import os
+import random
+import socket
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+regionfs, sender, mib, directory = sys.argv[1], (sys.argv[2], 7999), int(sys.argv[3]), Path(sys.argv[4])
+weights = directory / "weights"
+block = memoryview(bytearray(os.urandom(1 << 20)))
+
+
+def write() -> None:
+    with weights.open("wb") as file:
+        for _ in range(mib):
+            file.write(block)
+
+
+def read() -> None:
+    with weights.open("rb", 0) as file:
+        assert sum(iter(lambda: file.readinto(block) or 0, 0)) == mib << 20
+
+
+def prefetch() -> None:
+    subprocess.run([regionfs, "prefetch", weights], check=True, stdout=subprocess.DEVNULL)
+
+
+def send() -> None:
+    with socket.create_server(sender) as server, weights.open("rb") as file:
+        (directory / "listening").touch()
+        with server.accept()[0] as connection:
+            connection.sendfile(file)
+
+
+def receive() -> None:
+    with socket.create_connection(sender) as connection, weights.open("wb") as file:
+        while count := connection.recv_into(block):
+            file.write(block[:count])
+
+
+def touch() -> None:
+    with weights.open("rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as pages:
+        assert len(pages[::4096]) == mib << 8
+
+
+def epoch() -> None:
+    samples = list(directory.iterdir())
+    random.shuffle(samples)
+    assert sum(len(sample.read_bytes()) for sample in samples) == mib << 19
+
+
+steps = {step.__name__: step for step in (write, read, prefetch, send, receive, touch, epoch)}
+start = time.perf_counter()
+for name in sys.argv[5:]:
+    steps[name]()
+print(time.perf_counter() - start)
