@@ -2,8 +2,10 @@ package io.regionfs.persist;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.archive.Workers;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.NoSuchFileException;
 import java.util.HashSet;
 import java.util.Map;
@@ -12,6 +14,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes old generations, and what failed passes have left. It deletes a file only if a plan names
@@ -29,6 +32,7 @@ record Pruner(Target target, Workers workers) {
     Set<String> needed = new HashSet<>();
     newest.files().forEach(entry -> needed.add(entry.key()));
     int kept = 1;
+    Refusals refusals = new Refusals();
     History history = new History(target);
     Stability best = history.stabilityOf(newest);
     for (long number :
@@ -51,13 +55,16 @@ record Pruner(Target target, Workers workers) {
                                 + ": remove it, or wait until newer generations displace it"));
         manifest.files().forEach(entry -> needed.add(entry.key()));
         kept++;
-      } else if (older.hasMark()) {
-        target.delete(Keys.manifest(number));
+      } else if (older.hasMark() && !refusals.attempt(target::delete, Keys.manifest(number))) {
+        older
+            .manifest()
+            .ifPresent(stays -> stays.files().forEach(entry -> needed.add(entry.key())));
       }
     }
     deleteExcept(
         needed, key -> Keys.generationOf(key).orElse(Long.MAX_VALUE) <= newest.generation());
     workers.forEach(history.staleMarks(), target::delete);
+    refusals.throwFirst();
   }
 
   /**
@@ -67,13 +74,16 @@ record Pruner(Target target, Workers workers) {
     Map<String, Set<String>> byPass =
         target.list(Keys.FILES).keySet().stream()
             .collect(Collectors.groupingBy(key -> Keys.passOf(key).orElse(""), Collectors.toSet()));
+    Refusals refusals = new Refusals();
     for (String plan : target.list(Keys.PLANS).keySet()) {
       Optional<String> pass = Keys.passOf(plan).filter(name -> plan.equals(Keys.PLANS + name));
       if (pass.isPresent() && ended.test(plan)) {
-        prunePass(plan, byPass.getOrDefault(pass.get(), Set.of()), needed);
+        refusals.attempt(
+            key -> prunePass(key, byPass.getOrDefault(pass.get(), Set.of()), needed), plan);
       }
     }
     target.abortCreates(ended);
+    refusals.throwFirst();
   }
 
   /** The plan goes last, so that the next pruning finishes one that was killed. */
@@ -111,6 +121,31 @@ record Pruner(Target target, Workers workers) {
                   line -> line.group(2), line -> Long.valueOf(line.group(1)), Math::max));
     } catch (NoSuchFileException e) {
       return Map.of(); // another process has pruned the pass
+    }
+  }
+
+  /** One key that may not be deleted must not make all later generations stay. */
+  private static final class Refusals {
+    private @Nullable IOException first;
+
+    @CanIgnoreReturnValue
+    boolean attempt(Workers.Task<String> deletion, String key) throws IOException {
+      try {
+        deletion.run(key);
+        return true;
+      } catch (IOException e) {
+        if (BucketTarget.isOutage(e) || e instanceof InterruptedIOException) {
+          throw e;
+        }
+        first = first != null ? first : e;
+        return false;
+      }
+    }
+
+    void throwFirst() throws IOException {
+      if (first != null) {
+        throw first;
+      }
     }
   }
 }
