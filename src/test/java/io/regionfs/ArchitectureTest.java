@@ -67,7 +67,7 @@ class ArchitectureTest {
           Map.entry("model", Set.of()),
           Map.entry(THREADS, Set.of()),
           Map.entry("proto", Set.of()),
-          Map.entry("bucket", Set.of()),
+          Map.entry("bucket", Set.of("posix")),
           Map.entry("posix", Set.of("model")),
           Map.entry("auth", Set.of("posix")),
           Map.entry("archive", Set.of("posix")),

@@ -1,5 +1,6 @@
 package io.regionfs.bucket;
 
+import io.regionfs.posix.Memory;
 import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -61,5 +62,7 @@ final class RangesAhead {
   synchronized void onAbandoned(Loan loan) {
     loan.flight.end();
     lentBytes -= REQUEST_BYTES;
+// The process of a load may stay beside the job.
+if (lentBytes == 0 || spareBytes.getAsLong() < 0) { idle.forEach(Memory::free); idle.clear(); }
   }
 }
