@@ -1,9 +1,9 @@
 package io.regionfs.bucket;
 
-import io.regionfs.posix.Memory;
 import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.posix.Memory;
 import io.regionfs.threads.FlightWindow;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -62,7 +62,10 @@ final class RangesAhead {
   synchronized void onAbandoned(Loan loan) {
     loan.flight.end();
     lentBytes -= REQUEST_BYTES;
-// The process of a load may stay beside the job.
-if (lentBytes == 0 || spareBytes.getAsLong() < 0) { idle.forEach(Memory::free); idle.clear(); }
+    // The process of a load may stay beside the job.
+    if (lentBytes == 0 || spareBytes.getAsLong() < 0) {
+      idle.forEach(Memory::free);
+      idle.clear();
+    }
   }
 }

@@ -88,10 +88,12 @@ final class PieceAdmission {
   private long runWith(Attributes file, long offset, int length) {
     long now = files.environment().nanos();
     long run = history.onRead(file.inode(), offset, length, now);
-    if (offset + length == file.size()
-        && isFromStart(file.size(), run)
-        && files.queueOf(file).hasBatches()) {
-      history.onReadWhole(run, now);
+    if (offset + length == file.size() && files.queueOf(file).hasBatches()) {
+      // Reads that overtake each other can split a run.
+      long longest = history.longestRunSince(file.inode(), now - READING_NANOS);
+      if (longest > SURE_RUN_BYTES || isFromStart(file.size(), longest)) {
+        history.onReadWhole(longest, now);
+      }
     }
     return run;
   }
