@@ -22,6 +22,7 @@ import io.regionfs.threads.Environment;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -39,6 +40,9 @@ final class CachedQueries {
   private final Predicate<InodeId> isDelegated;
   private final ListingsAhead ahead;
   private final AtomicInteger singleLeases = new AtomicInteger();
+
+  /** The directories that a thread lists because of missed lookups. Other threads go on without. */
+  private final Set<InodeId> beingListed = ConcurrentHashMap.newKeySet();
 
   /**
    * @param service answers a question that is not cached; the reply may be a refusal
@@ -205,11 +209,21 @@ final class CachedQueries {
       if (above != null) {
         above.onListedBelow();
       }
-      listAhead(parent, directory);
+      listAlone(parent, () -> listAhead(parent, directory));
     }
     long cookie = directory == null ? 0 : directory.pageWorthLeasing();
     if (cookie != 0) {
-      leasePage(parent, cookie, RpcTransport.MAX_CALL_BYTES);
+      listAlone(parent, () -> leasePage(parent, cookie, RpcTransport.MAX_CALL_BYTES));
+    }
+  }
+
+  private void listAlone(InodeId directory, Runnable listing) {
+    if (beingListed.add(directory)) {
+      try {
+        listing.run();
+      } finally {
+        beingListed.remove(directory);
+      }
     }
   }
 

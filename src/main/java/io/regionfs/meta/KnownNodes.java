@@ -6,6 +6,7 @@ import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -23,6 +24,7 @@ final class KnownNodes {
   private final Supplier<List<ClusterNode>> list;
   private volatile @Nullable Listing listing;
   private volatile long version;
+  private final AtomicInteger asking = new AtomicInteger();
   private volatile Runnable onChange = () -> {};
 
   private record Listing(
@@ -68,14 +70,15 @@ final class KnownNodes {
   /** Null if there is no such node. */
   @Nullable ClusterNode find(NodeId id) {
     Listing known = listing;
-    if (known != null && !isStale(known)) {
+    if (known != null && !isOlder(known, STEADY)) {
       ClusterNode node = known.nodes.get(id);
-      if (node != null) {
+      // When all readers of a job connect at once, one call is enough.
+      if (node != null && (!isStale(known) || (node.alive() && asking.get() > 0))) {
         return node;
       }
     }
     long asked = version;
-    List<ClusterNode> nodes = tryToList.get();
+    List<ClusterNode> nodes = ask();
     if (nodes != null) {
       return heard(nodes, asked).nodes.get(id);
     }
@@ -90,7 +93,7 @@ final class KnownNodes {
     Listing known = listing;
     if (known == null || isStale(known)) {
       long asked = version;
-      List<ClusterNode> nodes = tryToList.get();
+      List<ClusterNode> nodes = ask();
       if (nodes != null || known == null) {
         known = heard(nodes == null ? list.get() : nodes, asked);
       }
@@ -98,12 +101,23 @@ final class KnownNodes {
     return known.living;
   }
 
+  private @Nullable List<ClusterNode> ask() {
+    asking.incrementAndGet();
+    try {
+      return tryToList.get();
+    } finally {
+      asking.decrementAndGet();
+    }
+  }
+
   /** See {@link MetadataClient#steadyNodes}. */
   List<ClusterNode> steady() {
     Listing known = listing;
     return known != null
+            && known.trusted
+            && known.version == version
+            && (asking.get() > 0 || !isOlder(known, STEADY))
             && known.living.stream().allMatch(node -> !node.isLender() || node.isLoadKnown())
-            && !isOlder(known, STEADY)
         ? known.living
         : living();
   }

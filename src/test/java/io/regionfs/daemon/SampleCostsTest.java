@@ -112,6 +112,21 @@ class SampleCostsTest {
   }
 
   @Test
+  void manyReadersThatHaveNotListedTheFilesCauseOneListing() {
+    NodeHost late = cluster.add(64 << 20);
+    List<Network.Call> calls = cluster.network.record(call -> call.request().getQuery().hasList());
+    Runnable deliver = cluster.network.holdReplies(call -> call.request().getQuery().hasList());
+    var lookups =
+        IntStream.range(0, 32)
+            .mapToObj(file -> cluster.inBackground(() -> cache.inode(late, "f" + file)))
+            .toList();
+    cluster.pass(Duration.ofMillis(100));
+    assertThat(calls).hasSize(1);
+    deliver.run();
+    lookups.forEach(cluster::join);
+  }
+
+  @Test
   void afterAnElectionOneCallRenewsEachPage() {
     cluster.consensus.elect();
     cluster.pass(Duration.ofSeconds(5));
