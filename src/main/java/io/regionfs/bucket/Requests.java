@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -13,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import software.amazon.awssdk.auth.credentials.AnonymousCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
@@ -32,6 +34,7 @@ import software.amazon.awssdk.core.interceptor.ExecutionInterceptor;
 import software.amazon.awssdk.profiles.ProfileFile;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.S3AsyncClient;
+import software.amazon.awssdk.services.s3.S3AsyncClientBuilder;
 
 /** The SDK's client for one bucket, and what its calls share. Safe for use by many threads. */
 final class Requests implements AutoCloseable {
@@ -97,7 +100,8 @@ final class Requests implements AutoCloseable {
     this.address = address;
     this.endpoint = endpoint;
     this.transport = new Transport(endpoint, connections);
-    this.client =
+    ProfileFile noProfiles = ProfileFile.aggregator().build();
+    S3AsyncClientBuilder builder =
         S3AsyncClient.builder()
             .httpClient(transport)
             .endpointOverride(endpoint.server(address.amazonService()))
@@ -110,7 +114,7 @@ final class Requests implements AutoCloseable {
             // Many other stores refuse checksums in trailers.
             .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
             .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
-            .serviceConfiguration(s3 -> s3.chunkedEncodingEnabled(false))
+            .serviceConfiguration(s3 -> s3.chunkedEncodingEnabled(false).profileFile(noProfiles))
             .asyncConfiguration(
                 async ->
                     async.advancedOption(
@@ -123,8 +127,30 @@ final class Requests implements AutoCloseable {
                             endpoint.requesterPays()
                                 ? Map.of("x-amz-request-payer", List.of("requester"))
                                 : Map.of())
-                        .defaultProfileFile(ProfileFile.aggregator().build()))
-            .build();
+                        .defaultProfileFile(noProfiles));
+    this.client = build(builder);
+  }
+
+  /**
+   * The SDK parses {@code ~/.aws} even if it is given other profiles, and refuses files that the
+   * AWS command line accepts. They are hidden only meanwhile, because its clients for roles need
+   * them.
+   */
+  private static synchronized S3AsyncClient build(S3AsyncClientBuilder builder) {
+    try {
+      return builder.build();
+    } catch (IllegalArgumentException | IllegalStateException unparsed) {
+      Map<String, @Nullable String> before = new HashMap<>();
+      for (String name : List.of("aws.configFile", "aws.sharedCredentialsFile")) {
+        before.put(name, System.setProperty(name, "/dev/null"));
+      }
+      try {
+        return builder.build();
+      } finally {
+        before.forEach(
+            (name, value) -> System.getProperties().compute(name, (key, hidden) -> value));
+      }
+    }
   }
 
   private AwsCredentials credentialsOf(AccessKeys.Source source) {

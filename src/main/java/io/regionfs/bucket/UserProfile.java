@@ -308,6 +308,9 @@ public final class UserProfile implements AccessKeys.Source {
     return variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI")
             .isPresent()
         ? ContainerCredentialsProvider.builder().build()
-        : InstanceProfileCredentialsProvider.create();
+        : InstanceProfileCredentialsProvider.builder()
+            .profileFile(files)
+            .profileName(ProfileText.sectionName(name))
+            .build();
   }
 }

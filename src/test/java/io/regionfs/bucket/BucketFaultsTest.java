@@ -9,6 +9,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
@@ -22,6 +24,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -240,5 +243,18 @@ class BucketFaultsTest {
         .hasMessageContaining("--endpoint-url");
     assertThat(BucketAddress.parse("s3://a--b--usw2-az1--x-s3").amazonService())
         .isEqualTo("s3express-usw2-az1");
+  }
+
+  @Test
+  void theSdkDoesNotParseTheProfilesOfThisProcess(@TempDir Path home) throws IOException {
+    Path config = Files.writeString(home.resolve("config"), "[profile other]\n  region = x\n");
+    System.setProperty("aws.configFile", config.toString());
+    try (Bucket fresh =
+        new Bucket(bucket.address(), server.endpoint(), () -> new AccessKeys("id", "secret", ""))) {
+      fresh.check();
+      assertRead(fresh);
+    } finally {
+      System.clearProperty("aws.configFile");
+    }
   }
 }
