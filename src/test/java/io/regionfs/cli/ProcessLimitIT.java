@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Timeout;
 @Tag("full")
 @Timeout(value = 5, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ProcessLimitIT extends SharedCluster {
-  private static final List<String> LIMITED = List.of("meta1", "meta2", "meta3");
+  private static final List<String> LIMITED = List.of("1", "2", "meta1", "meta2", "meta3");
 
   private static final String PROGRAMS =
       """
