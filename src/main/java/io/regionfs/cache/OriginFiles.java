@@ -126,6 +126,7 @@ public final class OriginFiles {
 
   /** A command is about to prefetch so many bytes to this host; 0: it does not say. */
   void prefetching(long bytes) {
+    cached.measureRoom();
     if (bytes > 0 && bytes <= cached.freeBytes()) {
       loadsItselfUntil = environment.nanos() + PREFETCH_NANOS;
     } else if (!couldHold(bytes)) {

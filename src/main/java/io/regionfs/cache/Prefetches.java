@@ -112,7 +112,8 @@ final class Prefetches implements AutoCloseable {
 
   private static FsException noRoom() {
     return new FsException(
-        Errno.ENOSPC, "the host has no free memory for it: remove files, or give it more --memory");
+        Errno.ENOSPC,
+        "the host has no free memory for it: remove files, give it more --memory, or make room in its memory cgroup and /dev/shm");
   }
 
   boolean isEmpty() {

@@ -93,6 +93,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     this.lends = host.lends;
     this.peers = new Peers(environment, host.self, host.metadata, host.peers);
     this.threads = new FetchThreads(environment, regions);
+    cached.whenNoRoomIsLeft(threads::freeBuffers);
     this.origins = new OriginFiles(host, this);
     this.admission = new PieceAdmission(this, cached);
     this.keeperReads = new KeeperReads(this, cached);

@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import static io.regionfs.cli.Table.number;
 import static io.regionfs.cli.Table.text;
 
+import io.regionfs.admin.CacheUse;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.MissingFeature;
 import io.regionfs.admin.NodeStatus;
@@ -68,6 +69,9 @@ final class StatusText {
     if (capacity.clusterBytes() != null && capacity.clusterUsedBytes() != null) {
       facts.add(used(capacity.clusterUsedBytes(), capacity.clusterBytes()));
     }
+    status.caches().stream()
+        .filter(cache -> cache.kind().equals(CacheUse.REPLICAS) && cache.bytes() > 0)
+        .forEach(cache -> facts.add(Sizes.format(cache.bytes()) + " in cached copies"));
     return (problems == 0 ? "All is well" : Counts.of(problems, "problem"))
         + (facts.isEmpty() ? "" : ": " + String.join(", ", facts));
   }

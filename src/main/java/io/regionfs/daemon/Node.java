@@ -41,6 +41,7 @@ import io.regionfs.restart.KeptConnection;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentStatus;
+import io.regionfs.store.MemoryCeiling;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Fabric;
@@ -78,6 +79,7 @@ public final class Node implements ServingProcess {
   private String remark = "";
   private String lostMemory = "";
   private String openPorts = "";
+  private String sharedMemory = "";
 
   /** Said at the start. The status has it among the missing features, which are no trouble. */
   private String oldKernel = "";
@@ -202,6 +204,7 @@ public final class Node implements ServingProcess {
             state.isNew());
     core = new NodeCore(session, dispatcher, setup);
     LentMemory lent = core.openMemory(records, directory.base());
+    lent.cached().giveWayBy(MemoryCeiling::measureHost);
     lifetimes.add("fate of the memory", () -> settle(directory, lent, state));
     core.openHome(succession);
     NodeRestarts next =
@@ -293,6 +296,7 @@ public final class Node implements ServingProcess {
             "memory directory",
             LentDirectory.prepare(options, cluster, state, running, selection.limits()));
     lostMemory = lostMemory(directory);
+    sharedMemory = directory.warningOfSharedMemory();
     remark = joined(selection.warning(), directory.remark(), checkpoints.remark());
     checkpoints.memoryChanges(directory.options(), cluster);
     return directory;
@@ -534,7 +538,8 @@ public final class Node implements ServingProcess {
 
   @Override
   public String remark() {
-    return joined(lostMemory, remark, oldKernel, openPorts, WebPage.warning(options.page()));
+    return joined(
+        lostMemory, remark, sharedMemory, oldKernel, openPorts, WebPage.warning(options.page()));
   }
 
   @Override

@@ -24,18 +24,19 @@ public record MemoryGroup(String path, Path limitFile, long limitBytes, long use
   private static final String UNLIMITED = "max";
 
   /** The names of a version's files, below the directory where it is mounted. */
-  private record Version(String directory, String limit, String usage, List<String> droppable) {}
+  private record Version(
+      String directory, List<String> limits, String usage, List<String> droppable) {}
 
   private static final Version ONE =
       new Version(
           "sys/fs/cgroup/memory",
-          "memory.limit_in_bytes",
+          List.of("memory.limit_in_bytes"),
           "memory.usage_in_bytes",
           List.of("total_inactive_file", "total_active_file"));
   private static final Version TWO =
       new Version(
           "sys/fs/cgroup",
-          "memory.max",
+          List.of("memory.max"),
           "memory.current",
           List.of("inactive_file", "active_file", "slab_reclaimable"));
 
@@ -46,6 +47,10 @@ public record MemoryGroup(String path, Path limitFile, long limitBytes, long use
    * @param process "self", or a number
    */
   public static List<MemoryGroup> of(Path root, String process) {
+    return of(root, process, TWO);
+  }
+
+  private static List<MemoryGroup> of(Path root, String process, Version two) {
     List<MemoryGroup> groups = new ArrayList<>();
     try {
       List<String> own = Files.readAllLines(root.resolve("proc/self/cgroup"));
@@ -56,7 +61,7 @@ public record MemoryGroup(String path, Path limitFile, long limitBytes, long use
         }
         if (fields.length == 3 && fields[0].equals("0")) {
           groups.addAll(
-              withParents(root.resolve(TWO.directory), fields[2], TWO, own.contains(line)));
+              withParents(root.resolve(two.directory), fields[2], two, own.contains(line)));
         }
       }
     } catch (IOException e) {
@@ -67,13 +72,16 @@ public record MemoryGroup(String path, Path limitFile, long limitBytes, long use
 
   /** The host's memory, or the lowest limit of this process's groups. */
   public static long capacity(Path root) throws IOException {
-    long bytes = Long.MAX_VALUE;
-    for (String line : Files.readAllLines(root.resolve("proc/meminfo"))) {
-      if (line.startsWith("MemTotal:")) {
-        bytes = Long.parseLong(line.replaceAll("\\D", "")) << 10;
-      }
-    }
+    long bytes = MemoryInfo.read(root).getOrDefault("MemTotal", Long.MAX_VALUE);
     return of(root, "self").stream().mapToLong(MemoryGroup::limitBytes).reduce(bytes, Math::min);
+  }
+
+  /** This process's groups, with memory.high as a limit too: above it, the kernel stalls them. */
+  static List<MemoryGroup> withSoftLimits(Path root) {
+    return of(
+        root,
+        "self",
+        new Version(TWO.directory, List.of("memory.max", "memory.high"), TWO.usage, TWO.droppable));
   }
 
   private static List<MemoryGroup> withParents(
@@ -85,10 +93,14 @@ public record MemoryGroup(String path, Path limitFile, long limitBytes, long use
     Path at = group.startsWith(top) && Files.isDirectory(group) ? group : isOwn ? top : null;
     for (; at != null && at.startsWith(top); at = at.getParent()) {
       try {
-        long limit = number(at.resolve(version.limit));
-        if (limit < Long.MAX_VALUE / 2) {
-          String name = at.equals(group) ? path : "/" + top.relativize(at);
-          limited.add(new MemoryGroup(name, at.resolve(version.limit), limit, used(at, version)));
+        long lowest = Long.MAX_VALUE / 2;
+        for (String file : version.limits) {
+          long limit = number(at.resolve(file));
+          if (limit < lowest) {
+            lowest = limit;
+            String name = at.equals(group) ? path : "/" + top.relativize(at);
+            limited.add(new MemoryGroup(name, at.resolve(file), limit, used(at, version)));
+          }
         }
       } catch (NoSuchFileException e) {
         LOG.debug("{} has no limit", at, e); // for example, the top group of version 2

@@ -4,6 +4,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.DetachedTmpfs;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
+import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +29,7 @@ final class CacheMemory implements AutoCloseable {
   /** Null: the directory is in that of the lent memory. */
   private final @Nullable DetachedTmpfs tmpfs;
 
+  private final @Nullable FileStore sharedTmpfs;
   private final SlotTable slots;
   private final RegionContext context;
 
@@ -43,6 +45,7 @@ final class CacheMemory implements AutoCloseable {
       if (own == null) {
         Files.createDirectories(directory);
       }
+      sharedTmpfs = own == null ? Files.getFileStore(directory) : null;
       slots = SlotTable.open(directory.resolve(MemoryDirectory.SLOTS), fabric);
     } catch (IOException e) {
       discard();
@@ -64,6 +67,15 @@ final class CacheMemory implements AutoCloseable {
 
   boolean has(LentRegion region) {
     return region.context().files().equals(context.files());
+  }
+
+  /** Null if the replicas have a tmpfs of their own. */
+  @Nullable FileStore sharedTmpfs() {
+    return sharedTmpfs;
+  }
+
+  long usedBytes() {
+    return context.budget().usedBytes();
   }
 
   SlotTable slots() {

@@ -29,7 +29,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The cached replicas of this host. They borrow the memory that the {@link Budget} has left, and
- * are evicted when regions need it. They end with this process.
+ * are evicted when regions or {@linkplain MemoryCeiling programs} need it. They end with this
+ * process.
  *
  * <p>The monitor guards which replicas and pieces exist, and comes before that of a replica.
  * Evicted memory is freed without it, by a thread that may hold the lock of an ordinary region.
@@ -59,6 +60,8 @@ public final class CachedReplicas implements AutoCloseable {
   private final Set<CachedReplica> perhapsHeld = ConcurrentHashMap.newKeySet();
 
   private final DeferredTask trimmer;
+  private final MemoryCeiling ceiling;
+  private volatile Runnable freeBuffers = () -> {};
 
   /** The tmpfs of the regions; null if others use it too, and the kernel writes nothing there. */
   private final @Nullable FileStore lentTmpfs;
@@ -98,12 +101,47 @@ public final class CachedReplicas implements AutoCloseable {
     this.options = options;
     this.fabric = fabric;
     this.host = host;
+    this.ceiling = new MemoryCeiling(host.environment(), host.budget());
     this.trimmer = new DeferredTask(host.environment(), "cache-trim", this::trim);
     this.lentTmpfs =
         options.files().equals(options.directory()) ? null : Files.getFileStore(options.files());
     MemoryDirectory.deleteCached(options.directory().resolve(MemoryDirectory.CACHED));
     host.budget().reclaimBy(this::reclaim);
     host.budget().watchBy(this::requestTrim);
+  }
+
+  /** From now on, replicas use only the memory that the gauge calls spare. */
+  public void giveWayBy(MemoryCeiling.Gauge gauge) {
+    ceiling.follow(gauge);
+    requestTrim();
+  }
+
+  /** Sets what frees further memory when evicting all replicas is not enough. */
+  public void whenNoRoomIsLeft(Runnable task) {
+    freeBuffers = task;
+  }
+
+  /** To be called before a decision by {@link #roomBytes} or {@link #freeBytes}. */
+  public void measureRoom() {
+    if (!ceiling.isDue()) {
+      return;
+    }
+    CacheMemory made;
+    synchronized (this) {
+      if (closed) {
+        return;
+      }
+      try {
+        made = memory();
+      } catch (IOException e) {
+        LOG.debug("No replica can be made", e); // the next claim reports it
+        return;
+      }
+    }
+    ceiling.measureIfDue(made);
+    if (ceiling.bytes() < host.budget().usedBytes() + heldBytes) {
+      freeBuffers.run();
+    }
   }
 
   public @Nullable CachedReplica find(InodeId inode) {
@@ -189,6 +227,7 @@ public final class CachedReplicas implements AutoCloseable {
   public @Nullable CachedReplica admit(PieceClaim claim, CachedReplica.@Nullable OfCache cached) {
     List<Runnable> freeing = new ArrayList<>();
     try {
+      measureRoom();
       return admit(claim, cached, freeing);
     } catch (IOException | FsException e) {
       LOG.warn("File {} gets no cached copy: {}", claim.file().inode(), e.getMessage());
@@ -282,9 +321,10 @@ public final class CachedReplicas implements AutoCloseable {
     return made;
   }
 
-  /** The memory that regions leave to replicas. */
+  /** The memory that regions and programs leave to replicas. */
   public long roomBytes() {
-    return host.budget().limitBytes() - host.budget().usedBytes();
+    return Math.max(
+        0, Math.min(host.budget().limitBytes(), ceiling.bytes()) - host.budget().usedBytes());
   }
 
   /** What new replicas can get without an eviction. */
@@ -292,8 +332,12 @@ public final class CachedReplicas implements AutoCloseable {
     return Math.max(0, -excessBytes());
   }
 
-  /** By how much regions and replicas together exceed the budget; negative: what is free. */
+  /** By how much regions and replicas together are too large; negative: what is free. */
   private long excessBytes() {
+    return Math.max(overBudgetBytes(), host.budget().usedBytes() + bytes.get() - ceiling.bytes());
+  }
+
+  private long overBudgetBytes() {
     Budget budget = host.budget();
     return budget.usedBytes() + uncountedBytes + bytes.get() - budget.limitBytes();
   }
@@ -416,9 +460,11 @@ public final class CachedReplicas implements AutoCloseable {
     }
   }
 
-  /** Evicts what exceeds the budget. Returns false if held replicas still do. */
+  /** Evicts the excess. Returns false if held replicas still exceed the budget. */
   private boolean reclaim() {
-    if (bytes.get() == 0 || excessBytes() <= 0) {
+    if (bytes.get() == 0
+        || excessBytes() <= 0
+        || (bytes.get() == heldBytes && overBudgetBytes() <= 0)) {
       return true;
     }
     List<Runnable> freeing = new ArrayList<>();
@@ -429,7 +475,7 @@ public final class CachedReplicas implements AutoCloseable {
           victims = order.victims(excessBytes(), one -> false, one -> false);
         } while (evict(victims, null, freeing) > 0);
         // The uncounted bytes may be old, so they refuse nothing.
-        return excessBytes() <= uncountedBytes;
+        return overBudgetBytes() <= uncountedBytes;
       }
     } finally {
       freeing.forEach(Runnable::run);
@@ -455,6 +501,10 @@ public final class CachedReplicas implements AutoCloseable {
         uncountedBytes = 0;
       }
       countHeld();
+      if (bytes.get() > 0) {
+        measureRoom();
+        ceiling.untilDue().ifPresent(trimmer::runWithin);
+      }
       boolean unused = reclaim();
     } catch (IOException | RuntimeException e) {
       LOG.warn("Cached copies are not trimmed now", e);

@@ -47,6 +47,12 @@ class StatusTextTest {
   }
 
   @Test
+  void theFirstLineIncludesCachedCopies() {
+    assertThat(status(true, ", \"caches\": [{\"kind\": \"replicas\", \"bytes\": 512}]").get(0))
+        .endsWith("2.0 KiB used, 512 B in cached copies");
+  }
+
+  @Test
   void theFirstLineSaysWhetherAllIsWell() {
     assertThat(status(true, ", \"hurtFiles\": {}"))
         .startsWith("All is well: 2 hosts up, 6,635 files, 1.0 KiB of 2.0 KiB used")

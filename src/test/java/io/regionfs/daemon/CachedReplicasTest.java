@@ -13,10 +13,13 @@ import io.regionfs.admin.QuotaMessages;
 import io.regionfs.data.BackingFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.SpareMemory;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.store.CacheStatus;
 import io.regionfs.store.CachedReplica;
+import io.regionfs.store.CachedReplicas;
+import io.regionfs.store.LentMemory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -113,6 +116,37 @@ class CachedReplicasTest {
     assertThat(operator.evict(host(2), second)).isEmpty();
     assertThat(hasWhole(host(2), second)).isFalse();
     second.check(host(1));
+  }
+
+  @Test
+  void replicasGiveWayToProgramsAndCostNoFileItsRoom() {
+    cluster.addAll(2, 32 * MIB);
+    ModelFile file = made.sealed(host(0), InodeId.ROOT, 8 * MIB);
+    CachedReplicas cached = host(1).lent().cached();
+    leaveToNode(host(1), 10 * MIB);
+    assertThat(operator.prefetch(host(1), file)).isEmpty();
+    leaveToNode(host(1), 5 * MIB);
+    cluster.eventually(() -> assertThat(cached.status().bytes()).isBetween(2L * MIB, 5L * MIB));
+    assertThat(operator.prefetch(host(1), file)).contains("no free memory");
+    ModelFile own = made.create(host(1), InodeId.ROOT, 6 * MIB);
+    assertThat(operator.layout(own).hosts()).containsExactly(host(1).id());
+    file.check(host(1));
+    assertThat(cached.status().bytes()).isZero();
+    leaveToNode(host(1), 16 * MIB);
+    cluster.eventually(() -> assertThat(operator.prefetch(host(1), file)).isEmpty());
+  }
+
+  /** The host's programs take all other memory. */
+  static void leaveToNode(NodeHost host, long bytes) {
+    LentMemory lent = host.lent();
+    lent.cached()
+        .giveWayBy(
+            tmpfs ->
+                new SpareMemory(
+                    bytes
+                        - lent.usedBytes()
+                        - lent.cached().all().stream().mapToLong(CachedReplica::presentBytes).sum(),
+                    Duration.ofMillis(50)));
   }
 
   @Test

@@ -107,7 +107,11 @@ class SealedModelTest {
     ModelFile file = any(files);
     cluster.tell(
         host + ", " + file + " at " + cluster.operator().layout(file).hosts() + ": " + choice);
-    if (choice < 45) {
+    if (choice < 20) {
+      CachedReplicasTest.leaveToNode(host, random.nextInt(MEMORY_BYTES));
+      file.check(host);
+      CachedReplicasTest.leaveToNode(host, 2L * MEMORY_BYTES);
+    } else if (choice < 45) {
       int offset = random.nextInt(file.image.size() + 1);
       file.checkRead(host, offset, 1 + random.nextInt(MIB));
     } else if (choice < 52) {

@@ -3,9 +3,11 @@ package io.regionfs.daemon.state;
 import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.model.Sizes;
 import io.regionfs.posix.HugePages;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.ShellWords;
+import io.regionfs.posix.SpareMemory;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
@@ -168,6 +170,23 @@ public final class LentDirectory implements AutoCloseable {
                 node.flags().readOnlyHost() ? "" : warningOfDisk(node.memoryDirectory()))
             .filter(text -> !text.isEmpty())
             .collect(Collectors.joining("; ")));
+  }
+
+  /** Empty unless files, which cannot give way, could leave programs no room in /dev/shm. */
+  public String warningOfSharedMemory() throws IOException {
+    Path shared = Path.of("/dev/shm");
+    if (!options.files().equals(options.directory())
+        || options.budgetBytes() <= UNUSED_BYTES
+        || !Files.isDirectory(shared)
+        || !Files.getAttribute(shared, "unix:dev").equals(Files.getAttribute(base, "unix:dev"))) {
+      return "";
+    }
+    long size = Files.getFileStore(shared).getTotalSpace();
+    long most = SpareMemory.within(size, size).bytes();
+    return options.budgetBytes() <= most
+        ? ""
+        : "files could fill /dev/shm (%s), which programs such as PyTorch's DataLoader need too: give --memory %dM or less, or --memory-dir on another tmpfs"
+            .formatted(Sizes.format(size), most >> 20);
   }
 
   /** Empty if the directory is in memory. */

@@ -3,12 +3,12 @@ package io.regionfs.daemon.state;
 import io.regionfs.admin.CommandException;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.MemoryGroup;
+import io.regionfs.posix.MemoryInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -95,11 +95,7 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
    * available now can be lent.
    */
   private static MemoryRoom ofMachine(List<MemoryPromises.Lender> others) throws IOException {
-    Map<String, Long> known = new HashMap<>();
-    for (String line : Files.readAllLines(Path.of("/proc/meminfo"))) {
-      int colon = line.indexOf(':');
-      known.put(line.substring(0, colon), kilobytes(line));
-    }
+    Map<String, Long> known = MemoryInfo.read(ROOT);
     long all = known.getOrDefault("MemTotal", 0L) + known.getOrDefault("SwapTotal", 0L);
     long lent = others.stream().mapToLong(MemoryPromises.Lender::takenBytes).sum();
     long share = known.getOrDefault("MemAvailable", 0L) / SHARE;
