@@ -156,6 +156,10 @@ public final class FileMessages {
       return type == FileType.FILE_TYPE_FILE_VALUE;
     }
 
+    public boolean isSymlink() {
+      return type == FileType.FILE_TYPE_SYMLINK_VALUE;
+    }
+
     public boolean isDirectory() {
       return type == FileType.FILE_TYPE_DIRECTORY_VALUE;
     }

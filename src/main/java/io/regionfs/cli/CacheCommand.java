@@ -3,12 +3,14 @@ package io.regionfs.cli;
 import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.Program;
 import io.regionfs.bucket.AccessKeys;
 import io.regionfs.bucket.BucketAddress;
 import io.regionfs.cli.bucket.BucketOptions;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.model.UserInput;
+import io.regionfs.posix.TerminalText;
 import io.regionfs.posix.Users;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -115,12 +117,38 @@ final class CacheCommand implements Runnable {
     if (!Files.isDirectory(real)) {
       throw new CommandException(origin + " is not a directory");
     }
+    boolean existed = Files.exists(directory);
     Long uid = user == null ? null : numberOf(user);
     MountedPath top =
         begin(
             directory,
             inode -> new CacheMessages.Add(inode, real.toString(), uid, share ? true : null, null));
-    return new CacheRefresh(commandLine(), top).run(json, false);
+    CacheRefresh refresh = new CacheRefresh(commandLine(), top);
+    CacheMessages.Import done = refresh.await();
+    Path whole =
+        done.leftOut() == 0 || done.failed() > 0 ? real : LinkedFiles.directoryWithTargets(real);
+    if (!whole.equals(real)) {
+      String cure =
+          TerminalText.escape(
+              "symbolic links lead to files outside of "
+                  + origin
+                  + ": "
+                  + (whole.getNameCount() < 2
+                      ? "copy them with 'cp -rL'"
+                      : "to find them in %s, add the directory above instead: %s"
+                          .formatted(
+                              directory.resolve(whole.relativize(real)),
+                              Program.command("cache", "add", whole, directory))));
+      if (done.files() == 0) {
+        end(top, directory);
+        if (!existed) {
+          Files.delete(directory);
+        }
+        throw new CommandException(directory + " was not added: " + cure);
+      }
+      commandLine().getErr().println(cure);
+    }
+    return refresh.report(done, json, false);
   }
 
   private <T> T parsed(String origin, Function<String, T> parser) {

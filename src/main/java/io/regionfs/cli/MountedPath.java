@@ -7,6 +7,7 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.meta.Metadata;
 import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.MountTable;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
@@ -16,6 +17,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -81,6 +85,14 @@ record MountedPath(RunningMounts.Entry node, Path path) {
     } catch (SystemCallException e) {
       return null;
     }
+  }
+
+  /** The top of the cache that has this real path. Files there are sealed without the attribute. */
+  static Optional<Path> cacheAbove(Path path, MountTable mounts) {
+    return Stream.iterate(
+            path, at -> !mounts.contains(at), at -> Objects.requireNonNull(at.getParent()))
+        .filter(at -> attribute(at, Metadata.CACHE) != null)
+        .findFirst();
   }
 
   TreeWalk tree() {

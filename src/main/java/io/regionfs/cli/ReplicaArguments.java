@@ -73,7 +73,9 @@ final class ReplicaArguments {
     HostMessages.Hosts cluster = node.control().ask(ControlCommand.HOSTS);
     List<HostMessages.Host> hosts = hosts(node, cluster);
     List<String> denied = new ArrayList<>();
-    List<ReplicaRun.File> files = files(found, cluster.self() != null, denied::add, blocked::add);
+    LinkedFiles links = new LinkedFiles();
+    List<ReplicaRun.File> files =
+        files(found, links, cluster.self() != null, denied::add, blocked::add);
     long total = hosts.size() * files.stream().mapToLong(ReplicaRun.File::size).sum();
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
     List<ReplicaRun.Result> results;
@@ -97,6 +99,9 @@ final class ReplicaArguments {
               + " that you may not read");
     }
     Blocked.requireNone(blocked);
+    if (files.isEmpty() && command.equals(ControlCommand.PREFETCH)) {
+      links.requireSealedTarget();
+    }
     return Main.DONE;
   }
 
@@ -133,6 +138,7 @@ final class ReplicaArguments {
    */
   private static List<ReplicaRun.File> files(
       List<MountedPath> paths,
+      LinkedFiles links,
       boolean checked,
       Consumer<String> denied,
       Consumer<Blocked> blocked) {
@@ -151,16 +157,26 @@ final class ReplicaArguments {
                     add.accept(
                         new ReplicaRun.File(
                             found.shownPath(), inMount, entry.inode(), entry.size()));
+                  } else if (entry.isSymlink()) {
+                    links
+                        .sealedTarget(found.shownPath())
+                        .ifPresent(
+                            real -> add.accept(file(new MountedPath(path.node(), real), checked)));
                   }
                 },
                 denied)
             .forEach(blocked);
       } else {
-        long size = path.path().toFile().length();
-        add.accept(new ReplicaRun.File(path.path().toString(), top, path.inode(), size));
+        add.accept(file(path, checked));
       }
     }
     return List.copyOf(files.values());
+  }
+
+  private static ReplicaRun.File file(MountedPath file, boolean checked) {
+    Path path = file.path();
+    String inMount = checked ? file.node().control().pathInMount(path) : "";
+    return new ReplicaRun.File(path.toString(), inMount, file.inode(), path.toFile().length());
   }
 
   private static String line(ReplicaRun.Result result, String done) {

@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +67,7 @@ final class SealCommand implements Callable<Integer> {
   private final List<Failure> failures = new ArrayList<>();
   private final List<Blocked> blocked = new ArrayList<>();
   private final Set<Path> caches = new LinkedHashSet<>();
+  private final LinkedFiles links = new LinkedFiles();
   private long sealed;
   private long pending;
   private long directories;
@@ -105,6 +107,9 @@ final class SealCommand implements Callable<Integer> {
               + " not sealed: that needs permission to read and write them, and an upgraded mount");
     }
     Blocked.requireNone(blocked);
+    if (sealed + pending == 0 && caches.isEmpty()) {
+      links.requireSealedTarget();
+    }
     return Main.DONE;
   }
 
@@ -124,8 +129,9 @@ final class SealCommand implements Callable<Integer> {
   }
 
   private boolean isInCache(Path path, MountTable mounts) {
-    return !mounts.contains(path)
-        && (passesOver(path) || isInCache(Objects.requireNonNull(path.getParent()), mounts));
+    Optional<Path> cache = MountedPath.cacheAbove(path, mounts);
+    cache.ifPresent(caches::add);
+    return cache.isPresent();
   }
 
   /**
@@ -179,6 +185,8 @@ final class SealCommand implements Callable<Integer> {
       if (attributes.isRegularFile() && !isOtherMount(file)) {
         seal(file, false);
         line.show(() -> Counts.files(sealed) + " sealed");
+      } else if (attributes.isSymbolicLink() && sealed + pending == 0) {
+        var unused = links.sealedTarget(file);
       }
       return FileVisitResult.CONTINUE;
     }

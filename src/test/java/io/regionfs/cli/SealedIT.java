@@ -111,6 +111,32 @@ class SealedIT extends SharedCluster {
     Files.delete(weights);
   }
 
+  @Test
+  void aModelOfTheHubIsLoadedThroughItsLinksOrRefusedWithTheWayThatWorks(@TempDir Path hub)
+      throws Exception {
+    bash(
+            "cd $0; mkdir -p blobs snapshots/1; echo weights >blobs/a; ln -s ../../blobs/a snapshots/1/w",
+            hub)
+        .succeeded();
+    Path model = cluster.mnt(1).resolve("model");
+    Shell.Result refused = regionfs("cache", "add", hub.resolve("snapshots/1"), model);
+    assertThat(refused.exit()).isOne();
+    assertThat(refused.err()).contains("cache add " + hub + " " + model);
+    regionfs("cache", "add", hub, model).succeeded();
+    assertThat(regionfs("prefetch", model.resolve("snapshots/1")).succeeded().out())
+        .contains("1 file with 8 B");
+    assertThat(model.resolve("snapshots/1/w")).hasContent("weights");
+    regionfs("cache", "remove", model).succeeded();
+
+    cluster.shell.run("cp", "-r", hub.resolve("snapshots/1"), model).succeeded();
+    for (String command : List.of("seal", "prefetch")) {
+      refused = regionfs(command, model);
+      assertThat(refused.exit()).isOne();
+      assertThat(refused.err()).contains("cp -rL");
+    }
+    bash("rm -r $0", model).succeeded();
+  }
+
   private void assertThatAMappingHoldsTheReplica(Path file) throws Exception {
     Process mapper = cluster.shell.startWithInput("python3", "-c", MAPPER, file);
     try {
