@@ -1,5 +1,6 @@
 package io.regionfs.fs.pages;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.PageRuns;
 import io.regionfs.data.ReadSink;
@@ -150,7 +151,8 @@ public final class InodePages {
       // meanwhile. So both get the bytes of the staging buffer.
       read = ReadSink.readInto(region, offset, length, staging);
       // Not in the sink: the region may be locked there, and this waits for twin memory.
-      remember(now, offset, length, staging.address(), read);
+      if (!remember(now, offset, length, staging.address(), read)) {
+ throw new FsException(Errno.ENOMEM, "no room for twins of inode " + inode); }
     } finally {
       filling.decrementAndGet();
     }
@@ -164,12 +166,14 @@ public final class InodePages {
    * <ul>
    *   <li>{@link TwinEvictor} drops one of these pages and waits for the read.
    *   <li>The read waits for memory that becomes free when pages are dropped.
-   * </ul>
+ * </ul>
+ *
+ * @return whether all pages have got one
    */
-  private void remember(long now, long offset, int length, long bytes, int count) {
+  @CanIgnoreReturnValue private boolean remember(long now, long offset, int length, long bytes, int count) {
     long first = offset / PAGE;
     long[] given = new long[(int) ((offset + length - 1) / PAGE - first) + 1];
-    evictor.take(this, given, PATIENCE);
+    evictor.take(this, given, PATIENCE); boolean complete = given[given.length - 1] != 0;
     for (int i = 0; i < given.length; i++) {
       if (given[i] == 0) {
         givenWithoutTwinsAt.accumulateAndGet(now, Math::max);
@@ -183,7 +187,7 @@ public final class InodePages {
       }
     }
     put(first, given, now);
-    evictor.give(given);
+    evictor.give(given); return complete;
   }
 
   /** Stores the twins. Afterwards, the array has the memory that is no longer needed. */

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps the twins of all files within their memory. Before memory runs out, a thread has the kernel
- * drop the pages that it got the longest ago. If memory runs out all the same, a page gets no twin.
+ * drop the pages that it got the longest ago. If memory runs out all the same, it is overdrawn.
  */
 public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(TwinEvictor.class);
@@ -109,7 +109,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   /**
    * Takes memory for twins, and waits for it if there is too little.
    *
-   * @param twins is filled with addresses, and with 0 where there was no memory in time
+   * @param twins is filled with addresses, and with 0 where even the overdraft has no memory
    */
   void take(InodePages pages, long[] twins, Duration patience) {
     long deadline = environment.nanos() + patience.toNanos();
@@ -120,12 +120,11 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
         startDropping();
       }
     } while (taken < twins.length && awaitFree(deadline));
-    Arrays.fill(twins, taken, twins.length, 0);
+    Arrays.fill(twins, memory.overdraw(twins, taken), twins.length, 0);
     if (taken < twins.length && !warned) {
       warned = true;
       LOG.warn(
-          "too little memory to remember the mapped pages of inode {} and others: pages of it are"
-              + " written back whole",
+          "Pages of inode {} and others are read slowly, as they wait for room: raise -o twins=SIZE",
           pages.inode());
     }
   }

@@ -11,7 +11,10 @@ import org.jspecify.annotations.Nullable;
 public final class TwinMemory implements AutoCloseable {
   static final int PAGE_BYTES = PageSlab.PAGE_BYTES;
 
-  private final int mostPages;
+  /** For reads that can wait no longer. Only its addresses are reserved. */
+private static final int OVERDRAFT_PAGES = (1 << 30) / PAGE_BYTES;
+
+private final int mostPages;
 
   /** Changed under the monitor. */
   private volatile @Nullable PageSlab slab;
@@ -29,7 +32,7 @@ public final class TwinMemory implements AutoCloseable {
   private CompletableFuture<Void> free = CompletableFuture.completedFuture(null);
 
   TwinMemory(long bytes) {
-    mostPages = (int) Math.min(bytes / PAGE_BYTES, Integer.MAX_VALUE);
+    mostPages = (int) Math.min(bytes / PAGE_BYTES, Integer.MAX_VALUE / 2);
   }
 
   /**
@@ -40,9 +43,15 @@ public final class TwinMemory implements AutoCloseable {
    * @return the index after the last one that was filled
    */
   synchronized int take(long[] pages, int from) {
-    int end = from + Math.min(pages.length - from, mostPages - usedPages);
+    return take(pages, from, mostPages); }
+
+ /** As {@link #take}, beyond the room. */
+ synchronized int overdraw(long[] pages, int from) { return take(pages, from, mostPages + OVERDRAFT_PAGES); }
+
+ @GuardedBy("this") private int take(long[] pages, int from, int limit) {
+ int end = from + Math.max(0, Math.min(pages.length - from, limit - usedPages));
     if (end > from && slab == null) {
-      slab = PageSlab.create(mostPages, file);
+      slab = PageSlab.create(mostPages + OVERDRAFT_PAGES, file);
     }
     for (int i = from; i < end && slab != null; i++) {
       pages[i] = slab.take();
