@@ -213,6 +213,7 @@ public final class Node implements ServingProcess {
       restarts = lifetimes.add("restarts", next);
     }
     RegionFileSystem fileSystem = core.openFiles(directory.passThroughRefusal().isEmpty());
+    fileSystem.twins().giveWayOn(Path.of("/"));
     CacheControl caches = core.openCaches(options.mountPoint(), secret);
     if (!mounts) {
       core.resume(lent.stillUsed());

@@ -152,7 +152,8 @@ public final class InodePages {
       read = ReadSink.readInto(region, offset, length, staging);
       // Not in the sink: the region may be locked there, and this waits for twin memory.
       if (!remember(now, offset, length, staging.address(), read)) {
- throw new FsException(Errno.ENOMEM, "no room for twins of inode " + inode); }
+        throw new FsException(Errno.ENOMEM, "no room for twins of inode " + inode);
+      }
     } finally {
       filling.decrementAndGet();
     }
@@ -166,14 +167,16 @@ public final class InodePages {
    * <ul>
    *   <li>{@link TwinEvictor} drops one of these pages and waits for the read.
    *   <li>The read waits for memory that becomes free when pages are dropped.
- * </ul>
- *
- * @return whether all pages have got one
+   * </ul>
+   *
+   * @return whether all pages have got one
    */
-  @CanIgnoreReturnValue private boolean remember(long now, long offset, int length, long bytes, int count) {
+  @CanIgnoreReturnValue
+  private boolean remember(long now, long offset, int length, long bytes, int count) {
     long first = offset / PAGE;
     long[] given = new long[(int) ((offset + length - 1) / PAGE - first) + 1];
-    evictor.take(this, given, PATIENCE); boolean complete = given[given.length - 1] != 0;
+    evictor.take(this, given, PATIENCE);
+    boolean complete = given[given.length - 1] != 0;
     for (int i = 0; i < given.length; i++) {
       if (given[i] == 0) {
         givenWithoutTwinsAt.accumulateAndGet(now, Math::max);
@@ -187,7 +190,8 @@ public final class InodePages {
       }
     }
     put(first, given, now);
-    evictor.give(given); return complete;
+    evictor.give(given);
+    return complete;
   }
 
   /** Stores the twins. Afterwards, the array has the memory that is no longer needed. */

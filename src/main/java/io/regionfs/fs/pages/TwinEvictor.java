@@ -1,10 +1,12 @@
 package io.regionfs.fs.pages;
 
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.SpareMemory;
 import io.regionfs.restart.TwinFile;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -39,11 +41,47 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   private volatile @Nullable Consumer<InodePages> watch;
 
   private volatile boolean warned;
+  private final Workers gauging;
+  private final AtomicBoolean gaugeDue = new AtomicBoolean();
+  private volatile @Nullable Path host;
 
   public TwinEvictor(Environment environment, long bytes) {
     this.environment = environment;
     memory = new TwinMemory(bytes);
     worker = new Workers(environment, "twin-evictor", 1);
+    gauging = new Workers(environment, "twin-gauge", 1);
+  }
+
+  /** From now on twins take only {@link SpareMemory}. The path stands for /. */
+  public void giveWayOn(Path root) {
+    host = root;
+  }
+
+  private void gaugeAfter(Duration delay) {
+    Path root = host;
+    if (root != null
+        && memory.usedPages() > TwinMemory.LEAST_PAGES / 2
+        && gaugeDue.compareAndSet(false, true)) {
+      gauging.schedule(delay, () -> gauge(root));
+    }
+  }
+
+  private void gauge(Path root) {
+    Duration validFor = TRIM;
+    try {
+      SpareMemory spare = SpareMemory.ofProcess(root);
+      validFor = spare.validFor();
+      memory.fitTo(spare.bytes());
+      dropIfShort();
+      if (spare.bytes() < 0) {
+        memory.trim();
+      }
+    } catch (IOException e) {
+      LOG.debug("The free memory is not known now", e);
+    } finally {
+      gaugeDue.set(false);
+      gaugeAfter(validFor);
+    }
   }
 
   /** Sets the object that drops the kernel's pages. To be called before the kernel gets any. */
@@ -116,9 +154,8 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     int taken = 0;
     do {
       taken = memory.take(twins, taken);
-      if (memory.isShort() && dropDue.compareAndSet(false, true)) {
-        startDropping();
-      }
+      gaugeAfter(Duration.ZERO);
+      dropIfShort();
     } while (taken < twins.length && awaitFree(deadline));
     Arrays.fill(twins, memory.overdraw(twins, taken), twins.length, 0);
     if (taken < twins.length && !warned) {
@@ -171,7 +208,10 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     trimLater();
   }
 
-  private void startDropping() {
+  private void dropIfShort() {
+    if (!memory.isShort() || !dropDue.compareAndSet(false, true)) {
+      return;
+    }
     try {
       worker.executeUnlessClosed(this::dropWhileShort);
     } catch (OutOfMemoryError e) { // no thread can start now; the next read tries again
@@ -216,6 +256,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   /** Drops no more pages. Files may still be read. */
   @Override
   public void close() {
+    gauging.close();
     worker.closeAndAwait(PATIENCE);
     memory.close();
   }

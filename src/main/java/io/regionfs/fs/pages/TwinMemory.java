@@ -12,9 +12,16 @@ public final class TwinMemory implements AutoCloseable {
   static final int PAGE_BYTES = PageSlab.PAGE_BYTES;
 
   /** For reads that can wait no longer. Only its addresses are reserved. */
-private static final int OVERDRAFT_PAGES = (1 << 30) / PAGE_BYTES;
+  private static final int OVERDRAFT_PAGES = (1 << 30) / PAGE_BYTES;
 
-private final int mostPages;
+  /** So much is kept however short the host is of memory. */
+  static final int LEAST_PAGES = (64 << 20) / PAGE_BYTES;
+
+  private final int mostPages;
+
+  /** Less than {@link #mostPages} while programs want the memory. */
+  @GuardedBy("this")
+  private int room;
 
   /** Changed under the monitor. */
   private volatile @Nullable PageSlab slab;
@@ -33,6 +40,18 @@ private final int mostPages;
 
   TwinMemory(long bytes) {
     mostPages = (int) Math.min(bytes / PAGE_BYTES, Integer.MAX_VALUE / 2);
+    room = mostPages;
+  }
+
+  /**
+   * @param spareBytes what the host can still give; negative: what it needs back
+   */
+  synchronized void fitTo(long spareBytes) {
+    room =
+        (int) Math.min(mostPages, Math.max(LEAST_PAGES, (heldBytes() + spareBytes) / PAGE_BYTES));
+    if (usedPages < room) {
+      free.complete(null);
+    }
   }
 
   /**
@@ -43,13 +62,17 @@ private final int mostPages;
    * @return the index after the last one that was filled
    */
   synchronized int take(long[] pages, int from) {
-    return take(pages, from, mostPages); }
+    return take(pages, from, room);
+  }
 
- /** As {@link #take}, beyond the room. */
- synchronized int overdraw(long[] pages, int from) { return take(pages, from, mostPages + OVERDRAFT_PAGES); }
+  /** As {@link #take}, beyond the room. */
+  synchronized int overdraw(long[] pages, int from) {
+    return take(pages, from, mostPages + OVERDRAFT_PAGES);
+  }
 
- @GuardedBy("this") private int take(long[] pages, int from, int limit) {
- int end = from + Math.max(0, Math.min(pages.length - from, limit - usedPages));
+  @GuardedBy("this")
+  private int take(long[] pages, int from, int limit) {
+    int end = from + Math.max(0, Math.min(pages.length - from, limit - usedPages));
     if (end > from && slab == null) {
       slab = PageSlab.create(mostPages + OVERDRAFT_PAGES, file);
     }
@@ -78,7 +101,7 @@ private final int mostPages;
 
   /** Completes when a page may be free. */
   synchronized CompletableFuture<Void> whenFree() {
-    if (usedPages >= mostPages && free.isDone()) {
+    if (usedPages >= room && free.isDone()) {
       free = new CompletableFuture<>();
     }
     return free;
@@ -94,7 +117,7 @@ private final int mostPages;
         usedPages--;
       }
     }
-    if (usedPages < mostPages) {
+    if (usedPages < room) {
       free.complete(null);
     }
     end();
@@ -133,7 +156,7 @@ private final int mostPages;
 
   /** Whether pages should be given back now, because less than an eighth of them is free. */
   synchronized boolean isShort() {
-    return usedPages > mostPages - Math.max(1, mostPages / 8);
+    return usedPages > room - Math.max(1, room / 8);
   }
 
   /**

@@ -22,6 +22,20 @@ public class TwinMemoryTest {
     memory.close();
   }
 
+  @Test
+  void theRoomShrinksWhileTheHostNeedsItsMemory() {
+    try (TwinMemory some = new TwinMemory(1L << 30)) {
+      long[] pages = take(some, 2 * TwinMemory.LEAST_PAGES);
+      assertThat(some.isShort()).isFalse();
+      some.fitTo(-1);
+      assertThat(some.isShort()).isTrue();
+      assertThat(some.take(new long[1], 0)).isZero();
+      some.fitTo(1L << 30);
+      assertThat(some.isShort()).isFalse();
+      some.give(pages);
+    }
+  }
+
   private static long[] take(TwinMemory from, int pages) {
     long[] taken = new long[pages];
     assertThat(from.take(taken, 0)).isEqualTo(pages);

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.fuse.transport.RequestGate;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.Descriptors;
+import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.IsolatedCalls;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
@@ -30,7 +31,7 @@ public final class OwnDescriptors implements AutoCloseable {
   private static final long SYS_STATX = Architecture.choose(332, 291);
   private static final long SYS_SYNC_FILE_RANGE = Architecture.choose(277, 84);
   private static final int SYNC_FILE_RANGE_WRITE = 2;
-  private static final int AT_FDCWD = -100;
+
   private static final int F_DUPFD_CLOEXEC = 1030;
   private static final int AT_STATX_FORCE_SYNC = 0x2000;
   private static final int STATX_BASIC_STATS = 0x7ff;
@@ -120,7 +121,7 @@ public final class OwnDescriptors implements AutoCloseable {
 
   /** The caller closes the descriptor. */
   public int open(String path, int flags) {
-    return open(AT_FDCWD, path.getBytes(Charset.defaultCharset()), flags);
+    return open(FilesAt.AT_FDCWD, path.getBytes(Charset.defaultCharset()), flags);
   }
 
   int open(int directory, byte[] path, int flags) {
@@ -169,7 +170,7 @@ public final class OwnDescriptors implements AutoCloseable {
   }
 
   public Stat known(String path) {
-    return stat(AT_FDCWD, path.getBytes(Charset.defaultCharset()), LibC.AT_STATX_DONT_SYNC);
+    return stat(FilesAt.AT_FDCWD, path.getBytes(Charset.defaultCharset()), LibC.AT_STATX_DONT_SYNC);
   }
 
   /**
