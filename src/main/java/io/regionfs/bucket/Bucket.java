@@ -3,7 +3,6 @@ package io.regionfs.bucket;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.bucket.BucketException.Kind;
 import io.regionfs.threads.DaemonThreads;
-import io.regionfs.threads.FlightWindow;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -66,10 +65,7 @@ public final class Bucket implements Closeable {
     this.requests = new Requests(address, endpoint, keys);
     this.transfers = DaemonThreads.pool(TRANSFER_THREADS, "bucket-transfer");
     this.buffers = new PartBuffers();
-    this.ahead =
-        new RangesAhead(
-            FlightWindow.ofHost(Runtime.getRuntime().availableProcessors(), System::nanoTime),
-            Runtime.getRuntime()::maxMemory);
+    this.ahead = RangesAhead.ofProcess();
     this.patience = Patience.USUAL;
   }
 

@@ -94,8 +94,8 @@ final class ObjectStream extends InputStream {
   }
 
   private ByteBuffer next() throws IOException {
-    requestAhead();
     if (currentEnd % REQUEST_BYTES == 0) {
+      requestAhead();
       unbuffered.close();
       if (!ahead.isEmpty()) {
         var unused = Requests.resultOf(ahead.element().read);

@@ -4,8 +4,11 @@ import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.SpareMemory;
 import io.regionfs.threads.FlightWindow;
+import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.function.LongSupplier;
@@ -33,6 +36,20 @@ final class RangesAhead {
   RangesAhead(FlightWindow window, LongSupplier spareBytes) {
     this.window = window;
     this.spareBytes = spareBytes;
+  }
+
+  static RangesAhead ofProcess() {
+    return new RangesAhead(
+        FlightWindow.ofHost(Runtime.getRuntime().availableProcessors(), System::nanoTime),
+        RangesAhead::spareBytesOfProcess);
+  }
+
+  private static long spareBytesOfProcess() {
+    try {
+      return SpareMemory.ofProcess(Path.of("/")).bytes();
+    } catch (IOException unknown) {
+      return 0; // streams also work without these buffers
+    }
   }
 
   /** Returns null if the window or the memory has no room. */
