@@ -84,7 +84,7 @@ final class Peers {
 
   /** The living hosts that can keep cached replicas. */
   List<NodeId> living() {
-    return metadata.recentNodes().stream()
+    return metadata.steadyNodes().stream()
         .filter(node -> node.isLender() && node.knowsLayouts())
         .map(ClusterNode::id)
         .toList();
@@ -149,7 +149,7 @@ final class Peers {
    * The hosts that may hold a file for which its keeper and this host have no room, the best first.
    */
   List<NodeId> spares(InodeId file) {
-    return metadata.recentNodes().stream()
+    return metadata.steadyNodes().stream()
         .filter(ClusterNode::isLender)
         .sorted(Comparator.comparingDouble(host -> -weightedRank(file.value(), host)))
         .skip(1)

@@ -141,7 +141,7 @@ final class ReplicaAudit implements AutoCloseable {
       return;
     }
     Set<NodeId> now =
-        metadata.recentNodes().stream()
+        metadata.steadyNodes().stream()
             .filter(ClusterNode::isLender)
             .map(ClusterNode::id)
             .collect(Collectors.toSet());
@@ -205,7 +205,7 @@ final class ReplicaAudit implements AutoCloseable {
 
   private void auditDue() {
     Map<NodeId, Long> lenders =
-        metadata.recentNodes().stream()
+        metadata.steadyNodes().stream()
             .filter(ClusterNode::isLender)
             .collect(Collectors.toMap(ClusterNode::id, ClusterNode::capacityBytes));
     Set<CachedReplica> replicas = new LinkedHashSet<>(List.copyOf(due));
