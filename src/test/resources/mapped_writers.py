@@ -105,7 +105,8 @@ def grow_over_a_foreign_record(name, grow, directories):
 
 
 def main(seed, count, *directories):
-    for name, grow in (('lengthened', lambda file: os.ftruncate(file, 100)), ('allocated', lambda file: os.posix_fallocate(file, 0, 100)),
+    for name, grow in (('lengthened', lambda file: os.ftruncate(file, 100)),
+                       ('allocated', lambda file: os.posix_fallocate(file, 0, 100)),
                        ('written', lambda file: os.pwrite(file, FULL, 100)), ('touched', os.utime)):
         grow_over_a_foreign_record(name, grow, directories)
     for ways in ['append'], ['append', 'append', 'lengthen', 'allocate', 'write']:
