@@ -186,7 +186,12 @@ final class OpenInodes implements AutoCloseable {
   /** As {@link OpenInode#orStale}, if programs of this host use the file's bytes. */
   FsException orStale(InodeId id, FsException failure) {
     OpenInode inode = table.get(id);
-    return inode != null && inode.isAttached() && inode.isOpen() ? inode.orStale(failure) : failure;
+    if (inode == null || !inode.isAttached()) {
+      return failure;
+    }
+    FsException explained = inode.orStale(failure);
+    // In this order: isOpen waits for a close in progress, which a killed program must not.
+    return explained.equals(failure) || inode.isOpen() ? explained : failure;
   }
 
   /** As {@link OpenInode#isSizeOutdated}; false if this node does not have the file open. */
