@@ -133,8 +133,11 @@ class SharedCostsTest {
     count(host(0), true);
     int before = cluster.consensus.log().size();
 
+    List<OpenFile> together =
+        IntStream.range(0, hosts).mapToObj(i -> host(i).open(counter, O_RDWR)).toList();
     cluster.inParallel(
         IntStream.range(0, hosts).<Runnable>mapToObj(i -> () -> count(host(i), true)).toList());
+    together.forEach(OpenFile::close);
     for (int i = 1 + hosts; i < STEPS; i++) {
       count(host(i), true);
       cluster.pass(Duration.ofMillis(300 / hosts));
