@@ -229,10 +229,12 @@ def programs(rows: Sequence[Row]) -> list[str]:
 
 def features(rows: Sequence[Row]) -> list[str]:
     """The chosen rows without a peer, and all that have missed their target: the choice must not hide a loss."""
-    lines = [
-        [row.label, row.result(), section_of(row.name).note]
-        for row in rows if "peer" not in row.values and (row.missed or row.name in ALWAYS_SHOWN)]
-    return ["## Single features", table(["Measurement", "Result", "Note"], lines)] if lines else []
+    by_note: dict[str, list[list[str]]] = {"": []}
+    for row in rows:
+        if "peer" not in row.values and (row.missed or row.name in ALWAYS_SHOWN):
+            by_note.setdefault(section_of(row.name).note, []).append([row.label, row.result()])
+    tables = [f"{note}\n\n{table(['Measurement', 'Result'], lines)}".lstrip() for note, lines in by_note.items() if lines]
+    return ["## Single features", *tables] if tables else []
 
 
 def origins(parts: Parts) -> str:

@@ -1,6 +1,7 @@
 """What publish.py calls the rows of scripts/bench, and in which order it shows them.
 
 A row without a label here goes by its own name, in the section of the part that its name begins with.
+Name a new row PART_..., and put the unit into the names of its values, as in tmpfs_MB_per_s.
 """
 
 from dataclasses import dataclass, field
