@@ -33,9 +33,9 @@ final class AgentCommand implements Callable<Integer>, Agent.Commands {
     } else if (directory != null) {
       new Agent(directory, this).serve();
     } else {
-      return Main.WRONG_USAGE;
+      return ExitCodes.WRONG_USAGE;
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   @Override

@@ -37,11 +37,11 @@ final class BalanceCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    MountedPath root = MountedPath.ofDirectory(StatusCommand.chosen(directory).mountPoint());
+    MountedPath root = MountedPath.ofDirectory(ChosenMount.of(directory).mountPoint());
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
     MoveOutcome outcome = Balancer.run(root.tree(), err);
     json.print(outcome, out -> out.println(outcome.summary() + " moved"));
     outcome.requireSuccess(err, "the lines above say why");
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 }

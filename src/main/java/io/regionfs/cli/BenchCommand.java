@@ -100,7 +100,7 @@ final class BenchCommand implements Callable<Integer> {
               Map.of("threads", threads, "steps", results.stream().map(this::describe).toList())));
       out.flush();
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private long bytes(long free) {

@@ -260,7 +260,7 @@ final class CacheCommand implements Runnable {
   int list(@Mixin MountQuestion question) {
     var unused =
         question.ask(ControlCommand.CACHE_LIST, new ControlCommand.Empty(), CacheCommand::print);
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private static void print(CacheMessages.Caches answer, PrintWriter out) {
@@ -324,14 +324,14 @@ final class CacheCommand implements Runnable {
     CacheLogin login = new CacheLogin(profile, unsigned);
     if (renew != null) {
       login.renew(directory, renew);
-      return Main.DONE;
+      return ExitCodes.DONE;
     }
     MountedPath top = MountedPath.ofDirectory(directory);
     login.begin(top, login.keys().current());
     json.print(
         Map.of("loggedIn", top.path().toString()),
         out -> out.println(top.path() + " is read with your present keys"));
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   @Command(
@@ -352,7 +352,7 @@ final class CacheCommand implements Runnable {
     Files.delete(top.path());
     json.print(
         Map.of("removed", top.path().toString()), out -> out.println(top.path() + " is removed"));
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   /** Leaves an ordinary, empty directory. */

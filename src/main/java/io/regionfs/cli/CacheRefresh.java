@@ -55,7 +55,7 @@ record CacheRefresh(CommandLine program, MountedPath top) {
               + done.origin()
               + " was not imported: fix the cause above, then run 'regionfs cache refresh'");
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private static String found(CacheMessages.Import state) {

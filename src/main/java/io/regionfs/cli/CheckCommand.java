@@ -85,7 +85,7 @@ final class CheckCommand implements Callable<Integer> {
                   : ""));
     }
     Blocked.requireNone(blocked);
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private PrintWriter out() {

@@ -48,6 +48,6 @@ final class CompletionCommand implements Callable<Integer> {
       spec.commandLine().getOut().print(script);
       spec.commandLine().getOut().flush();
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 }

@@ -189,13 +189,13 @@ final class CsiCommand implements Runnable {
           Runtime.getRuntime().halt(exit.join());
         };
     Runtime.getRuntime().addShutdownHook(new Thread(onSignal, "end"));
-    int code = Main.FAILED;
+    int code = ExitCodes.FAILED;
     try (driver) {
       supervisor.run();
       if (pod != null) {
         pod.onEnd();
       }
-      code = Main.DONE;
+      code = ExitCodes.DONE;
     } finally {
       exit.complete(code);
     }
@@ -212,7 +212,7 @@ final class CsiCommand implements Runnable {
       footer = {"%nExample:", "  regionfs csi secret"})
   int secret() throws IOException {
     new GeneratedSecret(new Api()).fill();
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   @Command(
@@ -239,6 +239,6 @@ final class CsiCommand implements Runnable {
               + " uninstallWithoutHelm=true");
     }
     uninstallation.run();
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 }

@@ -97,7 +97,7 @@ final class DaemonRunner {
       return opened;
     } catch (IOException | CommandException | FsException | InterruptedException e) {
       log.debug("not started", e);
-      String reason = e instanceof InterruptedException ? INTERRUPTED : Main.reason(e);
+      String reason = e instanceof InterruptedException ? INTERRUPTED : FailureText.reason(e);
       if (inBackground) {
         log.error("Not started: {}", reason);
         BackgroundProcess.failed(reason);
@@ -129,7 +129,7 @@ final class DaemonRunner {
   }
 
   private synchronized int exitCode() {
-    return leftWork ? Main.FAILED : Main.DONE;
+    return leftWork ? ExitCodes.FAILED : ExitCodes.DONE;
   }
 
   /**

@@ -67,7 +67,7 @@ final class DoctorCommand implements Callable<Integer> {
       }
       out.flush();
     }
-    return failed ? Main.FAILED : Main.DONE;
+    return failed ? ExitCodes.FAILED : ExitCodes.DONE;
   }
 
   private @Nullable InetSocketAddress address() {

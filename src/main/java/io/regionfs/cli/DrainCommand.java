@@ -4,6 +4,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostDrain;
 import io.regionfs.admin.MoveOutcome;
 import io.regionfs.cli.up.Maintenance;
+import io.regionfs.cli.up.Reporters;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -50,14 +51,14 @@ final class DrainCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws InterruptedException {
-    RunningMounts.Entry node = StatusCommand.chosen(directory);
+    RunningMounts.Entry node = ChosenMount.of(directory);
     host = HostNames.of(host, node);
     HostDrain drain = new HostDrain(new MountedPath(node, node.mountPoint()).tree(), host);
     CommandSpec command = Objects.requireNonNull(spec);
     if (undo) {
       drain.undo();
       json.print(MoveOutcome.NONE, out -> out.println(host + " takes files again"));
-      Optional<Maintenance> up = Maintenance.of(node, command);
+      Optional<Maintenance> up = Maintenance.of(node, Reporters.of(command));
       if (up.isPresent()) {
         up.get().afterUndo();
       }
@@ -68,7 +69,7 @@ final class DrainCommand implements Callable<Integer> {
       drainService(node, host, outcome, command);
       drain.requireEmpty(outcome, err);
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   /** For the host of {@code up}, after a member has run the rest of this command. */
@@ -76,7 +77,7 @@ final class DrainCommand implements Callable<Integer> {
     if (undo) {
       cluster.afterUndo();
     } else {
-      cluster.afterDrain(host, exitCode == Main.DONE);
+      cluster.afterDrain(host, exitCode == ExitCodes.DONE);
     }
   }
 
@@ -84,7 +85,7 @@ final class DrainCommand implements Callable<Integer> {
   static void drainService(
       RunningMounts.Entry node, String host, MoveOutcome outcome, CommandSpec command)
       throws InterruptedException {
-    Optional<Maintenance> up = Maintenance.of(node, command);
+    Optional<Maintenance> up = Maintenance.of(node, Reporters.of(command));
     if (up.isPresent()) {
       up.get().afterDrain(host, outcome.failures().isEmpty() && outcome.blocked().isEmpty());
       return;

@@ -120,7 +120,7 @@ final class DuCommand implements Callable<Integer> {
               + " that you may not read");
     }
     Blocked.requireNone(blocked);
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   /** The node refuses a user also a directory that was removed during the walk. */

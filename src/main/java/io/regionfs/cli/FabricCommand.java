@@ -87,7 +87,7 @@ final class FabricCommand implements Runnable {
       while (!Thread.currentThread().isInterrupted()) {
         Thread.sleep(Long.MAX_VALUE); // until a signal ends the process
       }
-      return Main.DONE;
+      return ExitCodes.DONE;
     } finally {
       LibC.INSTANCE.munmap(memory, LENT_BYTES);
     }
@@ -140,7 +140,7 @@ final class FabricCommand implements Runnable {
     Job job = new Job(write, (int) bytes, count, outstanding);
     try (Fabric fabric = open(options, Addresses.towards(peer.peer()))) {
       measure(fabric, peer, job, paced, json);
-      return Main.DONE;
+      return ExitCodes.DONE;
     } catch (TransferException e) {
       throw new CommandException(
           "the peer at " + peer.peer() + " could not be reached or left: " + e.getMessage());

@@ -127,7 +127,7 @@ final class FindCommand implements Callable<Integer> {
       Blocked.print(blocked, err); // not on standard output, which people pipe to rm
     }
     Blocked.requireNone(blocked);
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private List<Blocked> search(MountedPath root, OutputStream out) {

@@ -2,6 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.up.RemoteCluster;
+import io.regionfs.cli.up.Reporters;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -57,7 +58,7 @@ final class Forwarding implements IExecutionStrategy {
       throws IOException, InterruptedException {
     int exitCode = cluster.run(arguments(program, last, cluster));
     if (last.getCommand() instanceof DrainCommand drain) {
-      drain.moveReplicas(cluster.maintenance(last.getCommandSpec()), exitCode);
+      drain.moveReplicas(cluster.maintenance(Reporters.of(last.getCommandSpec())), exitCode);
     }
     return exitCode;
   }

@@ -86,7 +86,7 @@ final class GenerationsCommand implements Callable<Integer> {
         throw new CommandException(String.join("; ", listing.problems));
       }
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private static void add(Generation generation, History history, Listing listing) {

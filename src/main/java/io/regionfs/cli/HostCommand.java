@@ -40,7 +40,7 @@ final class HostCommand implements Runnable {
             new ControlCommand.Empty(),
             (answer, out) ->
                 StatusText.hosts(answer.hosts()).lines(Screen.ofOutput()).forEach(out::println));
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   @Command(
@@ -60,7 +60,7 @@ final class HostCommand implements Runnable {
               arity = "0..1",
               description = "A mount, or a path in it. Default: the only mount.")
           @Nullable Path directory) {
-    RunningMounts.Entry node = StatusCommand.chosen(directory);
+    RunningMounts.Entry node = ChosenMount.of(directory);
     String name = HostNames.of(typed, node);
     var unused = node.control().ask(ControlCommand.HOST_FORGET, new HostMessages.Forget(name));
     if (spec != null) {
@@ -68,6 +68,6 @@ final class HostCommand implements Runnable {
       out.println(name + " is forgotten");
       out.flush();
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 }

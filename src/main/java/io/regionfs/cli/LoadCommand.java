@@ -107,7 +107,7 @@ final class LoadCommand implements Callable<Integer> {
             e);
       }
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   /** Empty if the source is a target. */

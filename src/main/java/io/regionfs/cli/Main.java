@@ -6,7 +6,6 @@ import io.regionfs.cli.up.DownCommand;
 import io.regionfs.cli.up.RunCommand;
 import io.regionfs.cli.up.UpCommand;
 import io.regionfs.daemon.Launch;
-import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.FsException;
 import io.regionfs.model.Release;
 import io.regionfs.model.UserInput;
@@ -15,7 +14,6 @@ import io.regionfs.posix.ShellWords;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -30,7 +28,6 @@ import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
-import picocli.CommandLine.TypeConversionException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The program with its commands. It turns failures into messages and exit codes. */
@@ -55,9 +52,6 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "  regionfs umount /mnt/regions"
     })
 public final class Main implements Runnable {
-  static final int DONE = 0;
-  static final int FAILED = 1;
-  static final int WRONG_USAGE = 2;
 
   /** Every command is in one group. The help shows them in this order. */
   private static final List<CommandGroup> GROUPS =
@@ -194,30 +188,11 @@ public final class Main implements Runnable {
             UsageMessageSpec.SECTION_KEY_COMMAND_LIST,
             help ->
                 GROUPS.stream().map(group -> group.describe(help)).collect(Collectors.joining()));
-    return program
-        .setExpandAtFiles(false)
-        .registerConverter(boolean.class, Main::truth)
-        .registerConverter(Boolean.class, Main::truth)
-        .registerConverter(Path.class, Main::path)
-        .setCaseInsensitiveEnumValuesAllowed(true)
+    return ValueSyntax.applyTo(program)
         .setUsageHelpAutoWidth(true)
         .setExecutionStrategy(new Forwarding())
         .setParameterExceptionHandler((e, arguments) -> wrongUsage("", e))
         .setExecutionExceptionHandler((e, command, result) -> failed(e, command));
-  }
-
-  private static Path path(String text) {
-    try {
-      return UserInput.path(text);
-    } catch (IllegalArgumentException e) {
-      throw new TypeConversionException(e.getMessage());
-    }
-  }
-
-  /** The value of a switch, as in {@code --encrypt=yes}. */
-  private static Boolean truth(String text) {
-    return UserInput.truth(text)
-        .orElseThrow(() -> new TypeConversionException("'" + text + "' is not yes or no"));
   }
 
   private static void addHelp(CommandLine parent) {
@@ -234,7 +209,7 @@ public final class Main implements Runnable {
     String name = command.getCommandSpec().qualifiedName();
     PrintWriter err = command.getErr();
     err.println(name + ": " + place + oneLine(wrong(e)) + " (see '" + name + " --help')");
-    return WRONG_USAGE;
+    return ExitCodes.WRONG_USAGE;
   }
 
   private static @Nullable String wrong(ParameterException e) {
@@ -262,7 +237,7 @@ public final class Main implements Runnable {
         name
             + ": "
             + (expected
-                ? oneLine(reason(e))
+                ? oneLine(FailureText.reason(e))
                 : "internal error: " + oneLine(e.toString()) + "; REGIONFS_DEBUG=1 shows more"));
     String debug = System.getenv("REGIONFS_DEBUG");
     if (debug != null && UserInput.truth(debug).orElse(true)) {
@@ -271,13 +246,7 @@ public final class Main implements Runnable {
       err.print(LogLayout.indented(trace.toString()));
       err.flush();
     }
-    return FAILED;
-  }
-
-  /** The reason of the failure and the file concerned, for display. */
-  static String reason(Exception e) {
-    String text = e instanceof IOException io ? Directories.explain(io) : e.getMessage();
-    return text == null ? e.toString() : text;
+    return ExitCodes.FAILED;
   }
 
   private static String oneLine(@Nullable String message) {

@@ -16,6 +16,9 @@ import picocli.CommandLine.Help.Ansi.Text;
  * @param section of the manual: 1 for commands, 8 for what only root or another program calls
  */
 record ManPage(String name, int section, NamedCommand command) {
+  /** The name by which mount(8) calls this program. */
+  static final String MOUNT_HELPER = "mount.regionfs";
+
   /** Wider than any paragraph: man breaks the lines. */
   private static final int UNBROKEN = 100_000;
 
@@ -29,9 +32,8 @@ record ManPage(String name, int section, NamedCommand command) {
         pages.add(new ManPage(page(command), 1, command));
       }
     }
-    CommandLine helper =
-        Objects.requireNonNull(program.getSubcommands().get(MountHelperCommand.NAME));
-    pages.add(new ManPage(MountHelperCommand.NAME, 8, new NamedCommand(List.of(), helper)));
+    CommandLine helper = Objects.requireNonNull(program.getSubcommands().get(MOUNT_HELPER));
+    pages.add(new ManPage(MOUNT_HELPER, 8, new NamedCommand(List.of(), helper)));
     return pages;
   }
 

@@ -29,6 +29,6 @@ final class ManPagesCommand implements Callable<Integer> {
         Files.writeString(section.resolve(page.fileName()), page.text());
       }
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 }

@@ -70,6 +70,6 @@ final class MetaAddCommand implements Callable<Integer> {
                     .map(ReplicaCalls.Answer::reply)
                     .filter(reply -> reply.getVotersList().contains(wanted))
                     .isPresent());
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 }

@@ -198,7 +198,7 @@ final class MetaCommand implements Callable<Integer> {
       warn(OpenPorts.warning(SocketName.resolve(options.listen()).getAddress(), fabric.secret()));
       warn(WebPage.warning(options.page()));
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private static String statusCommand(MetaOptions options) {

@@ -52,6 +52,6 @@ final class MetaReleaseCommand implements Callable<Integer> {
     nodes.stream().filter(node -> !node.alive()).forEach(node -> metadata.release(node.id()));
     access.out().println("the directories of " + name + " are free");
     access.out().flush();
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 }

@@ -51,7 +51,7 @@ final class MetaRemoveCommand implements Callable<Integer> {
                     .map(ReplicaCalls.Answer::reply)
                     .filter(reply -> reply.getVotersList().stream().noneMatch(v -> v.getId() == id))
                     .isPresent());
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private static void check(

@@ -87,7 +87,7 @@ final class MetaStatusCommand implements Callable<Integer> {
       }
     }
     out.flush();
-    return answered && (compared == null || compared.equal()) ? Main.DONE : Main.FAILED;
+    return answered && (compared == null || compared.equal()) ? ExitCodes.DONE : ExitCodes.FAILED;
   }
 
   /** Whether a replica has answered another host's question, perhaps this one, without a proof. */

@@ -64,7 +64,7 @@ final class MetaTransferCommand implements Callable<Integer> {
             now -> isDone(ReplicaCalls.leader(now), old, id));
     access.out().println("replica " + ReplicaCalls.needLeader(replicas.status()).id() + " leads");
     access.out().flush();
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private static boolean isDone(Optional<ReplicaCalls.Answer> leader, int old, int wanted) {

@@ -266,7 +266,7 @@ final class MountCommand implements Callable<Integer> {
     if (!remark.isEmpty()) {
       say(remark);
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private int serve(NodeOptions node, Path state) throws InterruptedException {

@@ -20,7 +20,7 @@ import picocli.CommandLine.Spec;
  * if it is called as mount.regionfs. Source: mount(8), "External helpers".
  */
 @Command(
-    name = MountHelperCommand.NAME,
+    name = ManPage.MOUNT_HELPER,
     hidden = true,
     sortOptions = false,
     customSynopsis = {"mount -t regionfs [-o OPTIONS] SOURCE DIR", "mount DIR"},
@@ -42,7 +42,6 @@ import picocli.CommandLine.Spec;
       "  none        /mnt/regions  regionfs  defaults                           0 0"
     })
 final class MountHelperCommand implements Callable<Integer> {
-  static final String NAME = "mount.regionfs";
 
   /** Sources that name no cluster. */
   private static final Set<String> ALONE = Set.of("none", "regionfs", "tmpfs", "");
@@ -94,10 +93,10 @@ final class MountHelperCommand implements Callable<Integer> {
     }
     if (fake) {
       program.parseArgs(arguments.toArray(String[]::new));
-      return Main.DONE;
+      return ExitCodes.DONE;
     }
     int code = program.execute(arguments.toArray(String[]::new));
-    if (verbose && code == Main.DONE) {
+    if (verbose && code == ExitCodes.DONE) {
       PrintWriter out = program.getOut();
       out.println(source + " mounted on " + directory);
       out.flush();

@@ -27,7 +27,7 @@ final class MountQuestion {
    */
   <Q, R> R ask(ControlCommand<Q, R> command, Q request, BiConsumer<R, PrintWriter> text) {
     Map<String, @Nullable Object> fields =
-        StatusCommand.chosen(directory).control().askForJson(command, request);
+        ChosenMount.of(directory).control().askForJson(command, request);
     R answer = Json.convert(fields, command.reply());
     json.print(fields, out -> text.accept(answer, out));
     return answer;

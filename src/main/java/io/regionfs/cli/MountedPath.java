@@ -57,7 +57,7 @@ record MountedPath(RunningMounts.Entry node, Path path) {
 
   /** The given path; for null, the root of the only mount. */
   static Path orOnlyMount(@Nullable Path given) {
-    return given == null ? StatusCommand.chosen(null).mountPoint() : given;
+    return given == null ? ChosenMount.of(null).mountPoint() : given;
   }
 
   /**

@@ -58,7 +58,7 @@ final class MoveCommand implements Callable<Integer> {
             .plusBlocked(blocked);
     json.print(outcome, out -> out.println(summary(outcome)));
     outcome.requireSuccess(err, "the lines above say why");
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private MoveOutcome move(Path path, PrintWriter err) {

@@ -32,8 +32,8 @@ final class QuotaCheckCommand implements Callable<Integer> {
   public Integer call() {
     QuotaMessages.Check check = new QuotaMessages.Check(repair);
     return question.ask(ControlCommand.QUOTA_CHECK, check, this::print).right()
-        ? Main.DONE
-        : Main.FAILED;
+        ? ExitCodes.DONE
+        : ExitCodes.FAILED;
   }
 
   private void print(QuotaMessages.Checked answer, PrintWriter out) {

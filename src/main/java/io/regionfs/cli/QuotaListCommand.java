@@ -32,7 +32,7 @@ final class QuotaListCommand implements Callable<Integer> {
     var unused =
         question.ask(
             ControlCommand.QUOTA_LIST, new ControlCommand.Empty(), QuotaListCommand::print);
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private static void print(QuotaMessages.Quotas answer, PrintWriter out) {

@@ -87,9 +87,9 @@ final class QuotaSetCommand implements Callable<Integer> {
               + String.join(", ", unaware)
               + "; mount again there with this version");
       err.flush();
-      return Main.FAILED;
+      return ExitCodes.FAILED;
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private long count(String text) {

@@ -43,7 +43,7 @@ final class RefreshCommand implements Callable<Integer> {
         throw new CommandException(path + ": " + Directories.reason(e), e);
       }
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private static void refresh(Path path, MountTable mounts) throws IOException {

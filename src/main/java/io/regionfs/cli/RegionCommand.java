@@ -60,7 +60,7 @@ final class RegionCommand implements Callable<Integer> {
       }
       out.flush();
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private static void printCopies(FileMessages.Description region, PrintWriter out) {

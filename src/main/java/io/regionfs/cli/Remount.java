@@ -18,6 +18,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
 
 /**
  * Changes the options of a running mount. Refuses those that the kernel or the cluster has fixed.
@@ -64,15 +65,10 @@ final class Remount {
   }
 
   static NodeOptions parse(List<String> words) {
-    CommandLine program =
-        Main.commandLine(List.<Class<?>>of(MountCommand.class)).setOverwrittenOptionsAllowed(true);
-    MountCommand mount =
-        program
-            .parseArgs(words.toArray(String[]::new))
-            .subcommand()
-            .commandSpec()
-            .commandLine()
-            .getCommand();
+    MountCommand mount = new MountCommand();
+    ValueSyntax.applyTo(new CommandLine(CommandSpec.create().name("regionfs")).addSubcommand(mount))
+        .setOverwrittenOptionsAllowed(true)
+        .parseArgs(words.toArray(String[]::new));
     return mount.nodeOptions();
   }
 

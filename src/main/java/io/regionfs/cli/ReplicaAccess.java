@@ -122,8 +122,7 @@ final class ReplicaAccess {
     if (mount == null && running.all().stream().noneMatch(RunningMounts.Entry::isRunning)) {
       throw new CommandException("give --meta, or a mount: no RegionFS is mounted by this user");
     }
-    HostMessages.ServiceAccess reply =
-        StatusCommand.chosen(mount).control().ask(ControlCommand.REPLICAS);
+    HostMessages.ServiceAccess reply = ChosenMount.of(mount).control().ask(ControlCommand.REPLICAS);
     fabric.adopt(reply);
     return reply.addresses().stream().map(Addresses::service).toList();
   }

@@ -102,7 +102,7 @@ final class ReplicaArguments {
     if (files.isEmpty() && command.equals(ControlCommand.PREFETCH)) {
       links.requireSealedTarget();
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private List<HostMessages.Host> hosts(RunningMounts.Entry node, HostMessages.Hosts cluster) {

@@ -63,7 +63,7 @@ final class RestartCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws InterruptedException {
-    RunningMounts.Entry before = StatusCommand.chosen(directory);
+    RunningMounts.Entry before = ChosenMount.of(directory);
     RestartMessages.Running running = before.control().ask(ControlCommand.RUNNING);
     List<String> commandLine;
     try {
@@ -102,7 +102,7 @@ final class RestartCommand implements Callable<Integer> {
                     + report.pid
                     + ", version "
                     + StatusText.version(report.version)));
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   /** A watchdog gives up before this wait ends; a supervisor never does. */

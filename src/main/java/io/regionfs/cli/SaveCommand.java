@@ -78,7 +78,7 @@ final class SaveCommand implements Callable<Integer> {
       }
       report.print("Saved " + directory, piped ? err : spec.commandLine().getOut(), json);
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private void save(TreeSaver saver) throws IOException {

@@ -110,7 +110,7 @@ final class SealCommand implements Callable<Integer> {
     if (sealed + pending == 0 && caches.isEmpty()) {
       links.requireSealedTarget();
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private static Path inRegionFs(Path given, MountTable mounts) {

@@ -49,7 +49,7 @@ final class SecretCommand implements Runnable {
       throws IOException {
     SecretFile.createForReadOnlyHosts(secret, file);
     say("secret for read-only hosts in " + file + ": copy it to them, and not the cluster's");
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private void say(String text) {
@@ -65,6 +65,6 @@ final class SecretCommand implements Runnable {
       throws IOException {
     SecretFile.create(file);
     say("new secret in " + file + ": copy it to all hosts of the cluster");
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 }

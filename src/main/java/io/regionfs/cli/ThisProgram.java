@@ -5,6 +5,9 @@ import java.util.List;
 
 /** How to start this program again. It makes no logger, because a node chooses its log later. */
 final class ThisProgram {
+  /** Scripts and other releases know this name too. */
+  private static final String MAIN_CLASS = "io.regionfs.cli.Main";
+
   private ThisProgram() {}
 
   static List<String> words() {
@@ -17,6 +20,6 @@ final class ThisProgram {
         "-Djava.library.path=" + System.getProperty("java.library.path"),
         "-cp",
         System.getProperty("java.class.path"),
-        Main.class.getName());
+        MAIN_CLASS);
   }
 }

@@ -98,9 +98,9 @@ final class TopCommand implements Callable<Integer> {
     double seconds = checked();
     if (page != null || pageData) {
       servePage(Objects.requireNonNull(spec).commandLine());
-      return Main.DONE;
+      return ExitCodes.DONE;
     }
-    RunningMounts.Entry node = StatusCommand.chosen(directory);
+    RunningMounts.Entry node = ChosenMount.of(directory);
     boolean terminal =
         LibC.INSTANCE.isatty(STDIN) == 1 && LibC.INSTANCE.isatty(STDOUT) == 1 && !isDumb();
     if (batch || json || !terminal) {
@@ -111,13 +111,12 @@ final class TopCommand implements Callable<Integer> {
         screen.run(count == null ? 0 : count);
       }
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   private void servePage(CommandLine command) throws IOException, InterruptedException {
     if (page == null) {
-      TopPage.answer(
-          new TopPage.OfNode(StatusCommand.chosen(directory).control()), command.getOut());
+      TopPage.answer(new TopPage.OfNode(ChosenMount.of(directory).control()), command.getOut());
       return;
     }
     InetSocketAddress address;
@@ -132,7 +131,7 @@ final class TopCommand implements Callable<Integer> {
     WebPage.Source data =
         remote.isPresent()
             ? new TopPage.OfCluster(remote.get())
-            : new TopPage.OfNode(StatusCommand.chosen(directory).control());
+            : new TopPage.OfNode(ChosenMount.of(directory).control());
     TopPage.serve(address, data, command.getOut(), command.getErr());
   }
 

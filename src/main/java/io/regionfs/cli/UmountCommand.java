@@ -6,6 +6,7 @@ import io.regionfs.admin.HostDrain;
 import io.regionfs.admin.MoveOutcome;
 import io.regionfs.admin.Program;
 import io.regionfs.cli.up.Maintenance;
+import io.regionfs.cli.up.Reporters;
 import io.regionfs.daemon.state.Checkpointer;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.Discarding;
@@ -110,7 +111,7 @@ final class UmountCommand implements Callable<Integer> {
     Optional<RunningMounts.Entry> node = running.at(mountPoint);
     if (node.isEmpty() && !mounts.isRegionFs(mountPoint)) {
       ended(mountPoint);
-      return Main.DONE;
+      return ExitCodes.DONE;
     }
     if (stateDirectory != null && node.isPresent()) {
       checkState(node.get());
@@ -119,7 +120,8 @@ final class UmountCommand implements Callable<Integer> {
     if (drain) {
       drain(node, alive);
     } else if (node.isPresent() && spec != null) {
-      Maintenance.of(node.get(), spec).ifPresent(cluster -> cluster.beforeUnmount(node.get()));
+      Maintenance.of(node.get(), Reporters.of(spec))
+          .ifPresent(cluster -> cluster.beforeUnmount(node.get()));
     }
     if (alive) {
       UnmountWarnings.of(node.get(), discard).forEach(this::warn);
@@ -130,12 +132,12 @@ final class UmountCommand implements Callable<Integer> {
       MountRemoval.detach(mountPoint, lazy || !(alive || held));
     }
     if (held && lazy) {
-      return Main.DONE;
+      return ExitCodes.DONE;
     }
     if (held && node.isPresent()) {
       awaitLast(node.get(), running, watchdog);
       finish(node.get(), running, running.at(mountPoint).isEmpty());
-      return Main.DONE;
+      return ExitCodes.DONE;
     }
     if (alive && !lazy) {
       awaitEnd(node.get());
@@ -143,7 +145,7 @@ final class UmountCommand implements Callable<Integer> {
     if (node.isPresent() && !(alive && lazy)) {
       finish(node.get(), running, alive);
     }
-    return Main.DONE;
+    return ExitCodes.DONE;
   }
 
   /**

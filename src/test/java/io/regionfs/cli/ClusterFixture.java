@@ -209,7 +209,7 @@ final class ClusterFixture implements AutoCloseable {
 
   /** As 'regionfs status' has it, without starting one. */
   Map<?, ?> status(Path mountPoint) {
-    return StatusCommand.at(running, mountPoint).control().askForJson(ControlCommand.STATUS);
+    return ChosenMount.at(running, mountPoint).control().askForJson(ControlCommand.STATUS);
   }
 
   Map<?, ?> status(int host) {

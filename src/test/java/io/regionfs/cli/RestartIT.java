@@ -323,7 +323,7 @@ class RestartIT {
     ClusterFixture.kill(node);
 
     assertThatThrownBy(() -> Files.createFile(mnt.resolve("f"))).isInstanceOf(IOException.class);
-    assertThatThrownBy(() -> StatusCommand.at(mounts.running, mnt))
+    assertThatThrownBy(() -> ChosenMount.at(mounts.running, mnt))
         .hasMessageContaining("has ended, because");
     mounts.discard(mnt).succeeded();
   }

@@ -89,13 +89,13 @@ public final class DownCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException {
     CommandSpec command = Objects.requireNonNull(spec);
-    String mountPoint = hosts.mountPoint();
-    Optional<ClusterPlan> noted = hosts.knownPlan();
+    String mountPoint = hosts.request().mountPoint();
+    Optional<ClusterPlan> noted = hosts.request().knownPlan();
     List<String> named;
     Set<String> asked = new LinkedHashSet<>();
     try {
-      named = hosts.named();
-      asked.addAll(named.isEmpty() ? hosts.job().hosts() : named);
+      named = hosts.request().named();
+      asked.addAll(named.isEmpty() ? hosts.request().job().hosts() : named);
       if ((stageOut != null || stageOutFrom != null) && discard) {
         throw new IllegalArgumentException("--stage-out and --discard exclude each other");
       }
@@ -113,9 +113,9 @@ public final class DownCommand implements Callable<Integer> {
           "this host knows no cluster of 'up' at %s: name its hosts with --hosts, or use 'regionfs umount' for a single mount"
               .formatted(mountPoint));
     }
-    ClusterPlan.Access access = hosts.access(noted);
-    Launcher launcher = new Launcher(hosts.jobOfSteps(), access.sshConfig(), false);
-    Reporter reporter = new Reporter(command);
+    ClusterPlan.Access access = hosts.request().access(noted);
+    Launcher launcher = new Launcher(hosts.request().jobOfSteps(), access.sshConfig(), false);
+    Reporter reporter = Reporters.of(command);
     return Interruptible.run(
         reporter,
         () -> {
@@ -271,7 +271,7 @@ public final class DownCommand implements Callable<Integer> {
 
   /** Deletes this host's note, if none of its hosts has the cluster any more. */
   private void forget(Survey survey, Optional<ClusterPlan> removed) throws IOException {
-    WorkDirectory note = WorkDirectory.ofNote(hosts.mountPoint());
+    WorkDirectory note = WorkDirectory.ofNote(hosts.request().mountPoint());
     Optional<ClusterPlan> noted = note.isOurs() ? note.plan() : Optional.empty();
     if (noted.isPresent()) {
       String id = noted.get().id();

@@ -29,12 +29,12 @@ final class LocalMount {
       "(memory|memory-dir|huge-pages|keep-on-disk|http|metrics-listen|rdma-device)(=.*)?";
 
   private final Agents agents;
-  private final UpOptions options;
+  private final ClusterRequest options;
   private final Path mountPoint;
   private final boolean wasMounted;
 
   /** To be made before any host mounts. */
-  LocalMount(Agents agents, UpOptions options, String mountPoint) {
+  LocalMount(Agents agents, ClusterRequest options, String mountPoint) {
     this.agents = agents;
     this.options = options;
     this.mountPoint = Path.of(mountPoint);

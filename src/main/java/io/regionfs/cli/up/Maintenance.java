@@ -16,7 +16,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Model.CommandSpec;
 
 /**
  * What {@code drain} and {@code umount} do about the metadata replicas of a cluster of {@code up}.
@@ -36,16 +35,16 @@ public final class Maintenance {
   /** Whether the plan is known to tell if the drained host has a replica. */
   private boolean confirmed;
 
-  Maintenance(ClusterPlan plan, RunningMounts.@Nullable Entry member, CommandSpec command) {
+  Maintenance(ClusterPlan plan, RunningMounts.@Nullable Entry member, Reporter reporter) {
     this.plan = plan;
     this.member = member;
-    this.reporter = new Reporter(command);
+    this.reporter = reporter;
   }
 
   /** Empty if {@code up} has not started this node. */
-  public static Optional<Maintenance> of(RunningMounts.Entry node, CommandSpec command) {
+  public static Optional<Maintenance> of(RunningMounts.Entry node, Reporter reporter) {
     return UpDeployment.planOf(node.stateDirectory())
-        .map(plan -> new Maintenance(plan, node, command));
+        .map(plan -> new Maintenance(plan, node, reporter));
   }
 
   /**
@@ -203,7 +202,7 @@ public final class Maintenance {
     if (!canMove()) {
       return "";
     }
-    ClusterPlan.Access access = new HostOptions().access(Optional.of(plan));
+    ClusterPlan.Access access = HostRequest.DEFAULTS.access(Optional.of(plan));
     Launcher launcher = new Launcher(Launcher.Job.NONE, access.sshConfig(), Launcher.isInStep());
     try (Agents agents =
         new Agents(launcher, access.stateDirectory(), plan.mountPoint(), reporter)) {

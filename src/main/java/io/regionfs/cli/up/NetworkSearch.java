@@ -14,7 +14,7 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 
 /** Tries the {@link NetworkChoice}s until all hosts reach each other. */
-record NetworkSearch(Agents agents, UpOptions options, Optional<ClusterPlan> running) {
+record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan> running) {
 
   /** A choice that works, and the ports that the agents hold. */
   record Found(NetworkChoice choice, Map<String, AgentCall.Ports> ports) {
@@ -78,7 +78,7 @@ record NetworkSearch(Agents agents, UpOptions options, Optional<ClusterPlan> run
           Optional<String> kept =
               running.flatMap(plan -> plan.member(host)).map(ClusterPlan.Member::ip);
           Optional<String> wanted =
-              kept.map(ip -> ip + (ip.contains(":") ? "/128" : "/32")).or(options::network);
+              kept.map(ip -> ip + (ip.contains(":") ? "/128" : "/32")).or(options.links()::network);
           List<HostAddress> addresses =
               examined.addresses().stream()
                   .filter(

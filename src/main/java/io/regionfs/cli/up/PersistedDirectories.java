@@ -200,7 +200,7 @@ final class PersistedDirectories implements AutoCloseable {
 
   /** A {@link Reporter} is for one thread. */
   private void say(String text) {
-    new Reporter(command).say(text);
+    Reporters.of(command).say(text);
   }
 
   @Override

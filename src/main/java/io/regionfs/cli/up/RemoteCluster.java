@@ -13,7 +13,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import picocli.CommandLine.Model.CommandSpec;
 
 /**
  * A cluster that {@code up} has started from this host, and that is not mounted here. Commands for
@@ -63,8 +62,8 @@ public final class RemoteCluster {
     return paths.stream().allMatch(path -> path.startsWith(directory));
   }
 
-  public Maintenance maintenance(CommandSpec command) {
-    return new Maintenance(plan, null, command);
+  public Maintenance maintenance(Reporter reporter) {
+    return new Maintenance(plan, null, reporter);
   }
 
   public String mountPoint() {

@@ -9,13 +9,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import picocli.CommandLine.Model.CommandSpec;
 
 /**
  * Tells the user on stderr what a command does. Progress is one line that is rewritten on a
  * terminal; in a log it is a line every few seconds. For one thread.
  */
-final class Reporter {
+public final class Reporter {
   private static final long FIRST_NANOS = TimeUnit.SECONDS.toNanos(3);
   private static final long NEXT_NANOS = TimeUnit.SECONDS.toNanos(10);
   private static final int WIDTH = 79;
@@ -27,9 +26,9 @@ final class Reporter {
   private boolean shown;
   private long next;
 
-  Reporter(CommandSpec command) {
-    err = command.commandLine().getErr();
-    prefix = command.qualifiedName() + ": ";
+  Reporter(String command, PrintWriter err) {
+    this.err = err;
+    this.prefix = command + ": ";
   }
 
   void say(String text) {

@@ -10,12 +10,14 @@ import io.regionfs.model.UserInput;
 import io.regionfs.posix.Processes;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Stack;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -92,6 +94,8 @@ public final class RunCommand implements Callable<Integer> {
       description = "The command and its arguments.")
   private List<String> words = new ArrayList<>();
 
+  private Optional<Path> stageOut = Optional.empty();
+
   /** All words after the command's name are the command's, as for env and srun. */
   static final class AllThatFollows implements IParameterConsumer {
     @Override
@@ -128,8 +132,10 @@ public final class RunCommand implements Callable<Integer> {
       if (requeue && Slurm.ownJob().isEmpty()) {
         throw new IllegalArgumentException("--requeue needs a Slurm job: start this with sbatch");
       }
-      startup = new Startup(hosts, options, false);
-      persisted = new PersistedDirectories(persistOptions, hosts.mountPoint(), command);
+      ClusterRequest wanted = options.request(hosts.request().mountPoint());
+      stageOut = wanted.stages().out();
+      startup = new Startup(hosts.request(), wanted, false);
+      persisted = new PersistedDirectories(persistOptions, hosts.request().mountPoint(), command);
       if (noLocalMount && !persisted.isEmpty()) {
         throw new IllegalArgumentException(
             "--persist needs a mount on this host: leave out --no-local-mount");
@@ -137,7 +143,7 @@ public final class RunCommand implements Callable<Integer> {
     } catch (IllegalArgumentException e) {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
     }
-    Reporter reporter = new Reporter(command);
+    Reporter reporter = Reporters.of(command);
     JobEnd jobEnd = new JobEnd(persisted::hurry);
     CommandProcess process = new CommandProcess(reporter, jobEnd, graceTime);
     boolean mountsHere =
@@ -152,7 +158,7 @@ public final class RunCommand implements Callable<Integer> {
             Survey survey = startup.survey(agents);
             if (startup.running(survey).isPresent()) {
               throw new CommandException(
-                  hosts.mountPoint()
+                  hosts.request().mountPoint()
                       + " is up already: choose another directory, or end it with 'regionfs down'");
             }
             return run(
@@ -201,7 +207,7 @@ public final class RunCommand implements Callable<Integer> {
     boolean succeeded = true;
     if (jobEnd.hasBegun() && !cluster.plan().job().isEmpty()) {
       succeeded = despiteSignals(() -> saveAtJobEnd(persisted, agents.reporter()));
-    } else if (options.stageOut().isEmpty() && persisted.isEmpty()) {
+    } else if (stageOut.isEmpty() && persisted.isEmpty()) {
       reportUsers(cluster, agents);
     } else {
       succeeded = save(persisted, cluster, agents);
@@ -216,12 +222,12 @@ public final class RunCommand implements Callable<Integer> {
 
   /** A stage-out that Slurm cuts short would leave a mix of old and new files. */
   private boolean saveAtJobEnd(PersistedDirectories persisted, Reporter reporter) {
-    if (options.stageOut().isPresent()) {
+    if (stageOut.isPresent()) {
       reporter.say("the job is ending, so nothing is staged out: sbatch --signal warns in time");
     }
     try {
       if (persisted.finish()) {
-        return options.stageOut().isEmpty();
+        return stageOut.isEmpty();
       }
       reporter.say("the job is ending, and the newest changes are not persisted");
     } catch (InterruptedException e) {
@@ -288,9 +294,9 @@ public final class RunCommand implements Callable<Integer> {
       List<String> mounted = List.copyOf(kept.replies().keySet());
       boolean isPersisted = persisted.finish();
       agents.reportUsers(mounted); // not earlier, or it would name this process
-      if (options.stageOut().isPresent()) {
+      if (stageOut.isPresent()) {
         List<String> lenders = cluster.hosts().stream().filter(mounted::contains).toList();
-        StageOut.run(Staging.to(options.stageOut().get(), agents, lenders), plan, mounted);
+        StageOut.run(Staging.to(stageOut.get(), agents, lenders), plan, mounted);
       }
       if (!isPersisted) {
         throw new CommandException("the newest changes are not persisted");
@@ -325,7 +331,7 @@ public final class RunCommand implements Callable<Integer> {
 
   private String downCommand(ClusterPlan plan) {
     List<Object> down = new ArrayList<>(plan.arguments("down", plan.hosts()));
-    options.stageOut().ifPresent(target -> down.addAll(List.of("--stage-out", target)));
+    stageOut.ifPresent(target -> down.addAll(List.of("--stage-out", target)));
     return Program.command(down.toArray());
   }
 }

@@ -30,7 +30,7 @@ final class Startup {
   private static final long LOOK_MILLIS = 500;
 
   private final String mountPoint;
-  private final UpOptions options;
+  private final ClusterRequest options;
   private final boolean outlives;
   private final boolean leavesStep;
   private final List<String> wanted;
@@ -66,7 +66,7 @@ final class Startup {
    * @param outlives whether the cluster outlives the command. One that runs may then get more hosts
    * @throws IllegalArgumentException if the options are wrong
    */
-  Startup(HostOptions hosts, UpOptions options, boolean outlives) throws IOException {
+  Startup(HostRequest hosts, ClusterRequest options, boolean outlives) throws IOException {
     this.mountPoint = hosts.mountPoint();
     this.options = options;
     this.outlives = outlives;
@@ -82,8 +82,8 @@ final class Startup {
       throw new IllegalArgumentException(
           "no hosts: give --hosts or --hostfile, or run this in a Slurm job");
     }
-    options.check(mountPoint, wanted.size());
-    if (!outlives && options.stageOutFrom().isPresent() && options.stageOut().isEmpty()) {
+    options.check(wanted.size());
+    if (!outlives && options.stages().outFrom().isPresent() && options.stages().out().isEmpty()) {
       throw new IllegalArgumentException("--stage-out-from needs --stage-out");
     }
   }
@@ -131,8 +131,8 @@ final class Startup {
     NetworkSearch.Found network = new NetworkSearch(agents, options, running).among(examined);
     running.ifPresent(plan -> reportUnapplied(agents.reporter(), plan, examined));
     Optional<Staging> stageIn = stageIn(agents, hosts, running.isPresent());
-    if (options.stageOut().isPresent()) {
-      Staging.to(options.stageOut().get(), agents, hosts);
+    if (options.stages().out().isPresent()) {
+      Staging.to(options.stages().out().get(), agents, hosts);
     }
 
     ClusterPlan plan = withHosts(running.orElseGet(() -> newPlan(network)), running, network);
@@ -173,7 +173,7 @@ final class Startup {
     started.removeAll(survey.running(members));
     ClusterPlan whole = mountsHere ? local.ensure(plan, secret, examined) : plan;
     if (stageIn.isPresent()) {
-      stageIn.get().copyIn(plan, outlives || options.stageOut().isPresent());
+      stageIn.get().copyIn(plan, outlives || options.stages().out().isPresent());
     }
     return new Cluster(whole, hosts, started, lentBytes, network.choice().networks());
   }
@@ -254,7 +254,7 @@ final class Startup {
                   hosts,
                   Program.command(plan.arguments("down", survey.hostsOf(plan.id())).toArray())));
     }
-    if (options.encrypts() && !plan.network().encrypts()) {
+    if (options.links().encrypts() && !plan.network().encrypts()) {
       throw new CommandException(mountPoint + " is up without --encrypt: take it down first");
     }
   }
@@ -280,7 +280,7 @@ final class Startup {
 
   private Optional<Staging> stageIn(Agents agents, List<String> hosts, boolean runs)
       throws InterruptedException {
-    if (options.stageIn().isEmpty()) {
+    if (options.stages().in().isEmpty()) {
       return Optional.empty();
     }
     if (runs) {
@@ -289,7 +289,7 @@ final class Startup {
           .say("--stage-in is skipped: the cluster is up, and its files could be overwritten");
       return Optional.empty();
     }
-    return Optional.of(Staging.from(options.stageIn().get(), agents, hosts));
+    return Optional.of(Staging.from(options.stages().in().get(), agents, hosts));
   }
 
   private ClusterPlan newPlan(NetworkSearch.Found network) {
@@ -311,7 +311,7 @@ final class Startup {
         job.id(),
         true,
         access,
-        new ClusterPlan.Network(network.choice().rdma(), options.encrypts()),
+        new ClusterPlan.Network(network.choice().rdma(), options.links().encrypts()),
         null,
         null,
         replicas,
@@ -333,7 +333,7 @@ final class Startup {
       }
     }
     return plan.with(members)
-        .withStageOut(options.stageOut().map(Path::toString), options.stageOutFrom());
+        .withStageOut(options.stages().out().map(Path::toString), options.stages().outFrom());
   }
 
   /** Only new hosts write: the others may be full, which is a reason to add hosts. */

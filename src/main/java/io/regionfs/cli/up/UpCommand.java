@@ -58,11 +58,11 @@ public final class UpCommand implements Callable<Integer> {
     CommandSpec command = Objects.requireNonNull(spec);
     Startup startup;
     try {
-      startup = new Startup(hosts, options, true);
+      startup = new Startup(hosts.request(), options.request(hosts.request().mountPoint()), true);
     } catch (IllegalArgumentException e) {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
     }
-    Reporter reporter = new Reporter(command);
+    Reporter reporter = Reporters.of(command);
     return Interruptible.run(
         reporter,
         () -> {
@@ -88,7 +88,7 @@ public final class UpCommand implements Callable<Integer> {
    */
   private void note(ClusterPlan plan) throws IOException {
     boolean mounted = MountTable.now().isRegionFs(Path.of(plan.mountPoint()));
-    if (plan.job().isEmpty() || (!mounted && hosts.knownPlan().isEmpty())) {
+    if (plan.job().isEmpty() || (!mounted && hosts.request().knownPlan().isEmpty())) {
       WorkDirectory note = WorkDirectory.ofNote(plan.mountPoint());
       note.make();
       note.store(plan.kept());

@@ -1,9 +1,6 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.cli.up.agent.ClusterPlan;
-import io.regionfs.cli.up.agent.HostAddress;
 import io.regionfs.model.UserInput;
-import io.regionfs.posix.ShellWords;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -14,8 +11,6 @@ import picocli.CommandLine.Option;
 
 /** The options that {@code up} and {@code run} share. */
 final class UpOptions {
-  private static final int REPLICAS = 3;
-
   @Option(
       names = "--memory",
       paramLabel = "SIZE",
@@ -85,104 +80,24 @@ final class UpOptions {
   private List<String> mountOptions = new ArrayList<>();
 
   /**
-   * @throws IllegalArgumentException for what is wrong, before any host is asked
+   * @throws IllegalArgumentException for what is wrong
    */
-  void check(String mountPoint, int hosts) {
-    if (memory != null) {
-      UserInput.memory(memory, () -> 1L << 40);
-    }
-    if (replicas != null && replicas != 1 && replicas != REPLICAS) {
-      throw new IllegalArgumentException("--meta-replicas takes 1 or 3");
-    }
-    if (replicas != null && replicas > hosts) {
-      throw new IllegalArgumentException("--meta-replicas 3 needs three hosts");
-    }
-    if (encrypts() && fabric == FabricRequest.Wish.VERBS) {
-      throw new IllegalArgumentException("RDMA devices cannot encrypt: leave out --fabric verbs");
-    }
-    stageIn = stageIn == null ? null : Staging.directory("--stage-in", stageIn, mountPoint);
-    stageOut = stageOut == null ? null : Staging.directory("--stage-out", stageOut, mountPoint);
-    stageOutFrom =
-        stageOutFrom == null ? null : Staging.subdirectory(Path.of(stageOutFrom), mountPoint);
-  }
-
-  Optional<Path> stageIn() {
-    return Optional.ofNullable(stageIn);
-  }
-
-  Optional<Path> stageOut() {
-    return Optional.ofNullable(stageOut);
-  }
-
-  Optional<String> stageOutFrom() {
-    return Optional.ofNullable(stageOutFrom);
-  }
-
-  Optional<String> network() {
-    return Optional.ofNullable(network).map(UserInput::strip);
-  }
-
-  boolean encrypts() {
-    return encrypt
-        || UserInput.isOn(
-            "$REGIONFS_ENCRYPT", System.getenv().getOrDefault("REGIONFS_ENCRYPT", ""));
-  }
-
-  FabricRequest.Wish fabric() {
-    return encrypts() ? FabricRequest.Wish.SOFT : fabric;
-  }
-
-  int replicas(int hosts) {
-    return replicas != null ? replicas : hosts < REPLICAS ? 1 : REPLICAS;
-  }
-
-  /**
-   * The options that were given and that a member of a running cluster does not have.
-   *
-   * @param addresses of its host
-   */
-  List<String> differences(
-      ClusterPlan plan, ClusterPlan.Member member, List<HostAddress> addresses) {
-    ClusterPlan.MountSettings given = settings(Optional.of(plan));
-    ClusterPlan.MountSettings has = member.settings();
-    List<String> found = new ArrayList<>();
-    if (memory != null && !memory.equals(has.memory())) {
-      found.add("--memory");
-    }
-    if (memoryDirectory != null && !given.memoryDirectory().equals(has.memoryDirectory())) {
-      found.add("--memory-dir");
-    }
-    if (!mountOptions.isEmpty() && !mountOptions.equals(has.options())) {
-      found.add("-o " + ShellWords.quote(String.join(",", mountOptions)));
-    }
-    if (network().isPresent()
-        && addresses.stream()
-            .noneMatch(
-                one ->
-                    one.ip().equals(member.ip()) && NetworkChoice.matches(network().get(), one))) {
-      found.add("--network");
-    }
-    if (fabric != FabricRequest.Wish.AUTO
-        && (fabric == FabricRequest.Wish.VERBS) != plan.network().rdma()) {
-      found.add("--fabric");
-    }
-    if (replicas != null && replicas != plan.history().wantedReplicas()) {
-      found.add("--meta-replicas");
-    }
-    return found;
-  }
-
-  /** What is not given is as on the first host of the running cluster. */
-  ClusterPlan.MountSettings settings(Optional<ClusterPlan> running) {
-    ClusterPlan.MountSettings first =
-        running
-            .map(plan -> plan.members().get(0).settings())
-            .orElse(new ClusterPlan.MountSettings(null, "/dev/shm", List.of()));
-    return new ClusterPlan.MountSettings(
-        memory == null ? first.memory() : memory,
-        memoryDirectory == null
-            ? first.memoryDirectory()
-            : memoryDirectory.toAbsolutePath().normalize().toString(),
-        mountOptions.isEmpty() ? first.options() : mountOptions);
+  ClusterRequest request(String mountPoint) {
+    boolean encrypts =
+        encrypt
+            || UserInput.isOn(
+                "$REGIONFS_ENCRYPT", System.getenv().getOrDefault("REGIONFS_ENCRYPT", ""));
+    return new ClusterRequest(
+        new ClusterRequest.Mounts(memory, memoryDirectory, mountOptions),
+        new ClusterRequest.Links(
+            Optional.ofNullable(network).map(UserInput::strip), fabric, encrypts),
+        new ClusterRequest.Stages(
+            Optional.ofNullable(stageIn)
+                .map(path -> Staging.directory("--stage-in", path, mountPoint)),
+            Optional.ofNullable(stageOut)
+                .map(path -> Staging.directory("--stage-out", path, mountPoint)),
+            Optional.ofNullable(stageOutFrom)
+                .map(path -> Staging.subdirectory(Path.of(path), mountPoint))),
+        replicas);
   }
 }

@@ -1,0 +1,12 @@
+package io.regionfs.cli.up;
+
+import picocli.CommandLine.Model.CommandSpec;
+
+/** Lets the work on a temporary cluster report under the name of a command. */
+public final class Reporters {
+  private Reporters() {}
+
+  public static Reporter of(CommandSpec command) {
+    return new Reporter(command.qualifiedName(), command.commandLine().getErr());
+  }
+}
