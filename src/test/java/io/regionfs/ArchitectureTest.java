@@ -82,9 +82,9 @@ class ArchitectureTest {
           Map.entry("data", Set.of("placement", "verbs", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("restart", Set.of("posix", "model")),
           Map.entry("store", with(BELOW_STORE, "restart")),
-          Map.entry("replication", with(with(BELOW_STORE, "store"), "placement")),
-          Map.entry("cache", with(with(BELOW_STORE, "store"), "replication")),
-          Map.entry("dataserver", with(with(with(BELOW_STORE, "store"), "replication"), "cache")),
+          Map.entry("replication", with(BELOW_STORE, "store", "placement")),
+          Map.entry("cache", with(BELOW_STORE, "store", "replication")),
+          Map.entry("dataserver", with(BELOW_STORE, "store", "replication", "cache")),
           Map.entry("fs", Set.of("restart", "placement", "meta", "data", "posix", "model")),
           Map.entry("fuse", Set.of("restart", "fs", "data", "posix", "model")),
           Map.entry(
@@ -118,12 +118,22 @@ class ArchitectureTest {
           Map.entry("csi", Set.of("bucket", "admin", "posix", "model")),
           Map.entry("kubernetes", Set.of("csi", "daemon", "admin", "posix", "model")),
           Map.entry("persist", Set.of("archive", "bucket", "posix")),
+          Map.entry("doctor", Set.of("admin", "client", "daemon", "model", "posix", "verbs")),
+          Map.entry("temporary", with(BELOW_PROCESSES, "daemon", "doctor")),
           Map.entry(
               "cli",
-              with(with(with(with(BELOW_PROCESSES, "daemon"), "csi"), "kubernetes"), "persist")));
+              with(
+                  BELOW_PROCESSES,
+                  "daemon",
+                  "csi",
+                  "kubernetes",
+                  "persist",
+                  "doctor",
+                  "temporary")));
 
-  private static Set<String> with(Set<String> packages, String one) {
-    return Stream.concat(packages.stream(), Stream.of(one)).collect(Collectors.toUnmodifiableSet());
+  private static Set<String> with(Set<String> packages, String... more) {
+    return Stream.concat(packages.stream(), Stream.of(more))
+        .collect(Collectors.toUnmodifiableSet());
   }
 
   private static final JavaClasses CLASSES =
@@ -216,7 +226,7 @@ class ArchitectureTest {
         "gRPC", new String[] {"io.grpc..", "csi.v1..", "pluginregistration.."}, "io.regionfs.csi");
     onlyIn("the AWS SDK", new String[] {"software.amazon.."}, "io.regionfs.bucket");
     onlyIn("Gson", new String[] {"com.google.gson.."}, "io.regionfs.admin", "io.regionfs.persist");
-    onlyIn("JLine", new String[] {"org.jline.."}, "io.regionfs.cli..");
+    onlyIn("JLine", new String[] {"org.jline.."}, "io.regionfs.cli..", "io.regionfs.temporary..");
     onlyIn("picocli", new String[] {"picocli.."}, "io.regionfs.cli..");
     onlyIn(
         "raw memory", new String[] {"sun.misc.."}, "io.regionfs.posix..", "com.ibm.disni.util..");

@@ -1,8 +1,10 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.cli.up.RemoteCluster;
-import io.regionfs.cli.up.Reporters;
+import io.regionfs.cli.output.Reporters;
+import io.regionfs.cli.placement.DrainCommand;
+import io.regionfs.cli.status.TopCommand;
+import io.regionfs.temporary.RemoteCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

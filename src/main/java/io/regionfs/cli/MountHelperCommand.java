@@ -1,5 +1,7 @@
 package io.regionfs.cli;
 
+import io.regionfs.cli.help.ManPage;
+import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.daemon.options.MountWords;
 import java.io.PrintWriter;
 import java.io.Writer;

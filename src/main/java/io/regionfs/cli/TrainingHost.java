@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import io.regionfs.cli.meta.MetaCommand;
 import io.regionfs.daemon.MetaDaemon;
 import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.state.Directories;

@@ -1,6 +1,6 @@
 /**
- * The commands of the command line: options, output and exit codes. The package {@code daemon} puts
- * the serving processes together.
+ * The program: it reads the command line, and hands it to a command in one of the packages below.
+ * Those have options, output and exit codes; {@code daemon} puts the serving processes together.
  *
  * <p>Invariant: every failure prints one line that says what to do, and sets an exit code.
  */

@@ -3,6 +3,7 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.Json;
+import io.regionfs.cli.bench.DirectoryBenchmark;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;

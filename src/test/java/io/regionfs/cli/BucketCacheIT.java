@@ -10,6 +10,7 @@ import io.regionfs.bucket.Bucket;
 import io.regionfs.bucket.MockBucket;
 import io.regionfs.bucket.MockBucket.Fault;
 import io.regionfs.bucket.S3Server;
+import io.regionfs.cli.cache.CacheLogin;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.Rounds;
 import java.io.IOException;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.admin.Json;
+import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;

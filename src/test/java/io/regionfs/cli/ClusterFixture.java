@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.cli.lookup.ChosenMount;
+import io.regionfs.cli.mount.MountRemoval;
+import io.regionfs.cli.output.WorkDisplay;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.Discarding;

@@ -22,6 +22,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.regionfs.bucket.AccessKeys;
 import io.regionfs.bucket.S3Server;
+import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.WatchdogNote;
 import java.io.IOException;

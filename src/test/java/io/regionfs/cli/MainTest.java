@@ -3,6 +3,8 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.Json;
+import io.regionfs.cli.help.NamedCommand;
+import io.regionfs.cli.mount.Remount;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

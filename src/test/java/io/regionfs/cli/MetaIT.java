@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.admin.Json;
+import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.file.Files;

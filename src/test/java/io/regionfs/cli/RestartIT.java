@@ -10,6 +10,8 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.RestartMessages;
+import io.regionfs.cli.lookup.ChosenMount;
+import io.regionfs.cli.mount.Remount;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.HostFeature;

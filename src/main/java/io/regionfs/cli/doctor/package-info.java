@@ -1,7 +1,7 @@
 /**
- * Examines a machine: what RegionFS needs from it, and what to do if something is missing.
+ * The command {@code doctor}. The package {@code doctor} has the checks of the machine.
  *
- * <p>Invariant: the checks change nothing, and every finding with a problem says how to solve it.
+ * <p>Invariant: it changes nothing.
  */
 @NullMarked
 package io.regionfs.cli.doctor;

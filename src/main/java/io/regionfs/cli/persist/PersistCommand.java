@@ -2,7 +2,7 @@ package io.regionfs.cli.persist;
 
 import io.regionfs.admin.Json;
 import io.regionfs.archive.Exclusions;
-import io.regionfs.cli.bucket.BucketWriteOptions;
+import io.regionfs.cli.options.BucketWriteOptions;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.UserInput;
 import io.regionfs.persist.Persister;

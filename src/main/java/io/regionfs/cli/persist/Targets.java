@@ -2,7 +2,7 @@ package io.regionfs.cli.persist;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.bucket.BucketAddress;
-import io.regionfs.cli.bucket.BucketOptions;
+import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.model.UserInput;
 import io.regionfs.persist.BucketTarget;
 import io.regionfs.persist.DirectoryTarget;

@@ -1,5 +1,5 @@
 /**
- * The command {@code persist}, and what {@code load} and {@code run} share with it.
+ * The commands for archives and generations, and what {@code run} shares with them.
  *
  * <p>Invariant: the user hears of every pass that fails or is late, with the age of the last
  * generation.

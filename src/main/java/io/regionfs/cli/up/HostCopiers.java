@@ -1,8 +1,10 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.cli.persist.Targets;
-import io.regionfs.cli.up.agent.AgentCall;
-import io.regionfs.cli.up.agent.CopierProcesses;
+import io.regionfs.temporary.Agents;
+import io.regionfs.temporary.Launcher;
+import io.regionfs.temporary.agent.AgentCall;
+import io.regionfs.temporary.agent.CopierProcesses;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -2,6 +2,7 @@ package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.temporary.Reporter;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;

@@ -2,13 +2,14 @@ package io.regionfs.cli.up;
 
 import io.regionfs.admin.Program;
 import io.regionfs.archive.Exclusions;
-import io.regionfs.cli.bucket.BucketOptions;
-import io.regionfs.cli.bucket.BucketWriteOptions;
+import io.regionfs.cli.options.BucketOptions;
+import io.regionfs.cli.options.BucketWriteOptions;
 import io.regionfs.cli.persist.Schedule;
 import io.regionfs.cli.persist.Targets;
 import io.regionfs.model.UserInput;
 import io.regionfs.persist.Persister;
 import io.regionfs.persist.Target;
+import io.regionfs.temporary.Staging;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

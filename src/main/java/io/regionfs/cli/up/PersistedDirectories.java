@@ -2,6 +2,7 @@ package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.archive.Progress;
+import io.regionfs.cli.output.Reporters;
 import io.regionfs.cli.persist.Schedule;
 import io.regionfs.cli.persist.Targets;
 import io.regionfs.daemon.state.Directories;
@@ -14,6 +15,7 @@ import io.regionfs.persist.Manifest;
 import io.regionfs.persist.Restore;
 import io.regionfs.persist.Stability;
 import io.regionfs.persist.Target;
+import io.regionfs.temporary.Agents;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -198,7 +200,7 @@ final class PersistedDirectories implements AutoCloseable {
     return unsaved.stream().map(one -> options.command(one.path, one.target)).toList();
   }
 
-  /** A {@link Reporter} is for one thread. */
+  /** A {@code Reporter} is for one thread. */
   private void say(String text) {
     Reporters.of(command).say(text);
   }

@@ -1,9 +1,14 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.admin.Json;
-import io.regionfs.cli.up.agent.ClusterPlan;
-import io.regionfs.cli.up.agent.WorkDirectory;
+import io.regionfs.cli.output.Reporters;
 import io.regionfs.posix.MountTable;
+import io.regionfs.temporary.Agents;
+import io.regionfs.temporary.Reporter;
+import io.regionfs.temporary.Startup;
+import io.regionfs.temporary.Survey;
+import io.regionfs.temporary.agent.ClusterPlan;
+import io.regionfs.temporary.agent.WorkDirectory;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -83,7 +88,7 @@ public final class UpCommand implements Callable<Integer> {
   }
 
   /**
-   * For {@code down} and {@link RemoteCluster} on this host. A job knows its hosts and may leave
+   * For {@code down} and {@code RemoteCluster} on this host. A job knows its hosts and may leave
    * the note behind, so it writes one only outside of them, and over no other cluster's.
    */
   private void note(ClusterPlan plan) throws IOException {

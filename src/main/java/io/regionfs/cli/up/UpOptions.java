@@ -1,6 +1,8 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.model.UserInput;
+import io.regionfs.temporary.ClusterRequest;
+import io.regionfs.temporary.Staging;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.nio.file.Path;
 import java.util.ArrayList;

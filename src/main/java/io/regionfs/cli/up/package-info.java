@@ -1,9 +1,8 @@
 /**
- * The commands {@code up}, {@code down} and {@code run}. They start an agent on each host, by ssh
- * or srun, and direct all agents step by step (decision 53).
+ * The commands {@code up}, {@code down} and {@code run}. The package {@code temporary} directs the
+ * hosts.
  *
- * <p>Invariant: no shell interprets a host's name or a path, and no command line has the secret.
- * Files are removed only after their stage-out has succeeded on all hosts.
+ * <p>Invariant: a wrong command line is refused before any host is asked.
  */
 @NullMarked
 package io.regionfs.cli.up;

@@ -1,0 +1,376 @@
+package io.regionfs.cli.cache;
+
+import io.regionfs.admin.CacheMessages;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.Program;
+import io.regionfs.bucket.AccessKeys;
+import io.regionfs.bucket.BucketAddress;
+import io.regionfs.cli.lookup.MountQuestion;
+import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.cli.options.BucketOptions;
+import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.cli.output.JsonOption;
+import io.regionfs.cli.process.BackgroundProcess;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.model.UserInput;
+import io.regionfs.posix.TerminalText;
+import io.regionfs.posix.Users;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Caches in front of other directories and of buckets. */
+@Command(
+    name = "cache",
+    sortOptions = false,
+    synopsisSubcommandLabel = "COMMAND",
+    description = {
+      "Cache a slow directory or an S3 bucket in the memory of all hosts.",
+      "%nThis origin may be on NFS, Lustre, an object store or a disk of one host. A file is"
+          + " loaded at its first use or by 'regionfs prefetch', evicted when memory is short, and"
+          + " loaded again when it is needed. The origin is never written.%n"
+    },
+    footer = {
+      "%nExamples:",
+      "  regionfs cache add /nfs/datasets /mnt/regions/datasets",
+      "  regionfs cache refresh /mnt/regions/datasets",
+      "  regionfs cache list",
+      "  regionfs cache remove /mnt/regions/datasets"
+    },
+    commandListHeading = "%nCommands:%n")
+public final class CacheCommand implements Runnable {
+  @Spec private @Nullable CommandSpec spec;
+
+  @Override
+  public void run() {
+    throw new ParameterException(
+        commandLine(), "a command is missing: add, refresh, list, login or remove");
+  }
+
+  private CommandLine commandLine() {
+    return Objects.requireNonNull(spec).commandLine();
+  }
+
+  @Command(
+      name = "add",
+      sortOptions = false,
+      description = {
+        "Show the tree of a directory or bucket, read-only, on all hosts.",
+        "%nNo file is loaded yet. The origin is read with your permissions, by every host that has it"
+            + " mounted at the same path. Links that lead out of it are left out, as are devices,"
+            + " FIFOs and sockets.",
+        "%nA bucket is read with your AWS credentials, which only this host needs. Only you can read"
+            + " its cache, unless you give --share.%n"
+      },
+      footer = {
+        "%nExamples:",
+        "  regionfs cache add /nfs/datasets /mnt/regions/datasets",
+        "  regionfs cache add s3://datasets/imagenet /mnt/regions/imagenet"
+      })
+  int add(
+      @Option(
+              names = "--user",
+              paramLabel = "NAME|UID",
+              description = "For root: read the origin with the permissions of this user.")
+          @Nullable String user,
+      @Option(
+              names = "--share",
+              description =
+                  "Admit users by the modes and ACLs within the origin alone, even if a directory"
+                      + " above it or its server refuses them. For a bucket: admit all users.")
+          boolean share,
+      @Mixin BucketOptions bucket,
+      @Mixin JsonOption json,
+      @Parameters(
+              paramLabel = "ORIGIN",
+              description = "A directory outside of RegionFS, or s3://BUCKET/PREFIX.")
+          String origin,
+      @Parameters(paramLabel = "DIR", description = "A new or empty directory in a mount.")
+          Path directory)
+      throws IOException {
+    if (BucketAddress.isOne(origin)) {
+      if (user != null) {
+        throw wrongAdd(
+            "a bucket is read with the keys of whoever adds it: run this as that user, without --user");
+      }
+      return addBucket(parsed(origin, BucketAddress::parse), bucket, share, json, directory);
+    }
+    if (!bucket.arguments().isEmpty() || origin.matches("\\w+://.*")) {
+      throw wrongAdd(
+          "write a bucket as s3://BUCKET/PREFIX; a directory takes no options of buckets");
+    }
+    Path real = parsed(origin, UserInput::path).toRealPath();
+    if (!Files.isDirectory(real)) {
+      throw new CommandException(origin + " is not a directory");
+    }
+    boolean existed = Files.exists(directory);
+    Long uid = user == null ? null : numberOf(user);
+    MountedPath top =
+        begin(
+            directory,
+            inode -> new CacheMessages.Add(inode, real.toString(), uid, share ? true : null, null));
+    CacheRefresh refresh = new CacheRefresh(commandLine(), top);
+    CacheMessages.Import done = refresh.await();
+    Path whole =
+        done.leftOut() == 0 || done.failed() > 0 ? real : LinkedFiles.directoryWithTargets(real);
+    if (!whole.equals(real)) {
+      String cure =
+          TerminalText.escape(
+              "symbolic links lead to files outside of "
+                  + origin
+                  + ": "
+                  + (whole.getNameCount() < 2
+                      ? "copy them with 'cp -rL'"
+                      : "to find them in %s, add the directory above instead: %s"
+                          .formatted(
+                              directory.resolve(whole.relativize(real)),
+                              Program.command("cache", "add", whole, directory))));
+      if (done.files() == 0) {
+        end(top, directory);
+        if (!existed) {
+          Files.delete(directory);
+        }
+        throw new CommandException(directory + " was not added: " + cure);
+      }
+      commandLine().getErr().println(cure);
+    }
+    return refresh.report(done, json, false);
+  }
+
+  private <T> T parsed(String origin, Function<String, T> parser) {
+    try {
+      return parser.apply(origin);
+    } catch (IllegalArgumentException e) {
+      throw wrongAdd(String.valueOf(e.getMessage()));
+    }
+  }
+
+  private ParameterException wrongAdd(String why) {
+    return new ParameterException(commandLine().getSubcommands().get("add"), why);
+  }
+
+  /** Leaves no cache if nothing can be imported. */
+  private int addBucket(
+      BucketAddress address, BucketOptions options, boolean share, JsonOption json, Path directory)
+      throws IOException {
+    BucketOptions.Access access = options.resolve();
+    AccessKeys keys = access.keys().current();
+    var bucket = new CacheMessages.BucketAccess(access.endpoint(), keys, access.anyRegion());
+    boolean existed = Files.exists(directory);
+    MountedPath top =
+        begin(
+            directory,
+            inode ->
+                new CacheMessages.Add(
+                    inode, address.toString(), null, share ? true : null, bucket));
+    if (!keys.equals(AccessKeys.NONE)) {
+      new CacheLogin(options.profile(), !keys.signs()).begin(top, keys);
+    }
+    CacheRefresh refresh = new CacheRefresh(commandLine(), top);
+    CacheMessages.Import done = refresh.await();
+    if (done.failed() == 0 && done.listed() == null) {
+      commandLine()
+          .getErr()
+          .println(
+              "no key begins with "
+                  + address
+                  + "/: check the prefix, which has to name a directory");
+    }
+    if (done.failed() == 0 || done.added() > 0) {
+      return refresh.report(done, json, false);
+    }
+    end(top, directory);
+    if (!existed) {
+      Files.delete(directory);
+    }
+    throw new CommandException(
+        directory + " was not added: " + done.remarks().get(done.remarks().size() - 1));
+  }
+
+  /** Makes a cache without files. */
+  private static MountedPath begin(Path directory, LongFunction<CacheMessages.Add> request)
+      throws IOException {
+    boolean made = !Files.exists(directory);
+    if (made) {
+      var unused = MountedPath.ofDirectory(directory.toAbsolutePath().getParent());
+      // The mode of the directory limits that of the cache, which the umask is not meant to do.
+      Files.setPosixFilePermissions(
+          Files.createDirectory(directory), PosixFilePermissions.fromString("rwxr-xr-x"));
+    }
+    MountedPath top = MountedPath.ofDirectory(directory);
+    try {
+      var unused = top.node().control().ask(ControlCommand.CACHE_ADD, request.apply(top.inode()));
+    } catch (CommandException e) {
+      if (made) {
+        Files.delete(directory);
+      }
+      throw new CommandException(directory + " was not added: " + e.getMessage(), e);
+    }
+    return top;
+  }
+
+  private static long numberOf(String user) {
+    Integer known = Users.numberOf(user);
+    try {
+      return Integer.toUnsignedLong(known != null ? known : Integer.parseUnsignedInt(user));
+    } catch (NumberFormatException e) {
+      throw new CommandException("this host has no user " + user, e);
+    }
+  }
+
+  @Command(
+      name = "refresh",
+      sortOptions = false,
+      description = {
+        "Take over what has changed at the origin.",
+        "%nFiles that have not changed stay in memory. A program that has a changed file open"
+            + " reads the old version while that is in memory, and gets ESTALE afterwards.%n"
+      },
+      footer = {"%nExample:", "  regionfs cache refresh /mnt/regions/datasets"})
+  int refresh(
+      @Mixin JsonOption json,
+      @Parameters(paramLabel = "DIR", description = "The directory that 'cache add' was given.")
+          Path directory) {
+    return new CacheRefresh(commandLine(), MountedPath.ofDirectory(directory)).run(json, true);
+  }
+
+  @Command(
+      name = "list",
+      sortOptions = false,
+      description = {
+        "Show all caches with their hits, misses and bytes.",
+        "%nA miss is an open of a file that had to be loaded from the origin. Each host counts"
+            + " since it was mounted.%n"
+      },
+      footer = {"%nExample:", "  regionfs cache list --json /mnt/regions"})
+  int list(@Mixin MountQuestion question) {
+    var unused =
+        question.ask(ControlCommand.CACHE_LIST, new ControlCommand.Empty(), CacheCommand::print);
+    return ExitCodes.DONE;
+  }
+
+  private static void print(CacheMessages.Caches answer, PrintWriter out) {
+    if (answer.caches().isEmpty()) {
+      out.println("there is no cache: 'regionfs cache add' makes one");
+    }
+    for (CacheMessages.Cache cache : answer.caches()) {
+      long opens = cache.hits() + cache.misses();
+      out.println(cache.directory());
+      out.println("  origin     " + cache.origin());
+      out.println(
+          "  files      " + Counts.format(cache.files()) + " with " + Sizes.format(cache.bytes()));
+      out.println("  in memory  " + Sizes.format(cache.cachedBytes()));
+      out.println("  loaded     " + Sizes.format(cache.loadedBytes()));
+      String share = opens == 0 ? "" : " (" + 100 * cache.hits() / opens + " %)";
+      out.println("  hits       " + Counts.format(cache.hits()) + share);
+      out.println("  misses     " + Counts.format(cache.misses()));
+      out.println("  state      " + state(cache));
+      if (cache.state().equals("unreachable")) {
+        cache
+            .hosts()
+            .forEach(host -> out.println("    " + host.name() + ": " + host.unreachable()));
+      }
+    }
+  }
+
+  private static String state(CacheMessages.Cache cache) {
+    String refreshed = cache.refreshed();
+    return switch (cache.state()) {
+      case "removing" -> "being removed: 'regionfs cache remove' goes on with that";
+      case "unreachable" -> "no host can read the origin";
+      default ->
+          refreshed == null
+              ? "files may be missing: run 'regionfs cache refresh'"
+              : "refreshed at " + Instant.parse(refreshed).truncatedTo(ChronoUnit.SECONDS);
+    };
+  }
+
+  @Command(
+      name = "login",
+      sortOptions = false,
+      description = {
+        "Give your present AWS credentials to the cache of a bucket.",
+        "%n'cache add' does this too, and a process of yours on this host renews them. Log in again"
+            + " when keys from variables have expired, or after this host was unmounted.%n"
+      },
+      footer = {"%nExample:", "  regionfs cache login /mnt/regions/imagenet"})
+  int login(
+      @Option(names = "--profile", paramLabel = "NAME", description = "As for 'cache add'.")
+          @Nullable String profile,
+      @Option(
+              names = CacheLogin.UNSIGNED,
+              description = "For a public bucket: give only the password of the proxy.")
+          boolean unsigned,
+      @Option(names = BackgroundProcess.OPTION, hidden = true) boolean inBackground,
+      @Option(names = CacheLogin.RENEW, hidden = true) @Nullable String renew,
+      @Mixin JsonOption json,
+      @Parameters(paramLabel = "DIR", description = "The directory that 'cache add' was given.")
+          Path directory)
+      throws IOException, InterruptedException {
+    CacheLogin login = new CacheLogin(profile, unsigned);
+    if (renew != null) {
+      login.renew(directory, renew);
+      return ExitCodes.DONE;
+    }
+    MountedPath top = MountedPath.ofDirectory(directory);
+    login.begin(top, login.keys().current());
+    json.print(
+        Map.of("loggedIn", top.path().toString()),
+        out -> out.println(top.path() + " is read with your present keys"));
+    return ExitCodes.DONE;
+  }
+
+  @Command(
+      name = "remove",
+      sortOptions = false,
+      description = {
+        "Remove a cache with its directory, and free its memory.",
+        "%nThe origin stays as it is, and need not be reachable.%n"
+      },
+      footer = {"%nExample:", "  regionfs cache remove /mnt/regions/datasets"})
+  int remove(
+      @Mixin JsonOption json,
+      @Parameters(paramLabel = "DIR", description = "The directory that 'cache add' was given.")
+          Path directory)
+      throws IOException {
+    MountedPath top = MountedPath.ofDirectory(directory);
+    end(top, directory);
+    Files.delete(top.path());
+    json.print(
+        Map.of("removed", top.path().toString()), out -> out.println(top.path() + " is removed"));
+    return ExitCodes.DONE;
+  }
+
+  /** Leaves an ordinary, empty directory. */
+  private void end(MountedPath top, Path directory) {
+    CacheMessages.Remove remove = new CacheMessages.Remove(top.inode());
+    PrintWriter err = commandLine().getErr();
+    for (int round = 0;
+        !top.node().control().ask(ControlCommand.CACHE_REMOVE, remove).finished();
+        round++) {
+      if (round % 5 == 0) {
+        err.println("still removing the files of " + directory);
+        err.flush();
+      }
+    }
+  }
+}

@@ -1,0 +1,112 @@
+package io.regionfs.cli.cache;
+
+import io.regionfs.admin.CacheMessages;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.ProgressLine;
+import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.cli.output.JsonOption;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import java.io.PrintWriter;
+import java.time.Duration;
+import picocli.CommandLine;
+
+/** Has a host import the tree of a cache, shows how far it is, and reports the result. */
+record CacheRefresh(CommandLine program, MountedPath top) {
+  private static final long FIRST_PAUSE_MILLIS = 10;
+  private static final long LONGEST_PAUSE_MILLIS = 250;
+  private static final Duration SILENCE = Duration.ofSeconds(10);
+
+  /**
+   * @param changes whether to say what has changed
+   * @throws CommandException if a part of the origin could not be examined
+   */
+  int run(JsonOption json, boolean changes) {
+    return report(await(), json, changes);
+  }
+
+  int report(CacheMessages.Import done, JsonOption json, boolean changes) {
+    PrintWriter err = program.getErr();
+    done.remarks().forEach(err::println);
+    long untold = done.leftOut() + done.failed() - done.remarks().size();
+    if (untold > 0) {
+      err.println("and " + Counts.format(untold) + " more");
+    }
+    if (done.restricted() != null && !changes) {
+      err.println(
+          "not all users whom the mode of "
+              + done.restricted()
+              + " admits can reach it, so the cache refuses them too; 'cache add --share' does not");
+    }
+    err.flush();
+    String shown =
+        done.failed() > 0
+            ? top.path() + " shows only a part of " + done.origin()
+            : top.path() + " shows " + done.origin() + ": " + amount(done);
+    String changed =
+        "; %s added, %s replaced, %s removed"
+            .formatted(
+                Counts.format(done.added()),
+                Counts.format(done.replaced()),
+                Counts.format(done.removed()));
+    json.print(done, out -> out.println(changes ? shown + changed : shown));
+    if (done.failed() > 0) {
+      throw new CommandException(
+          "a part of "
+              + done.origin()
+              + " was not imported: fix the cause above, then run 'regionfs cache refresh'");
+    }
+    return ExitCodes.DONE;
+  }
+
+  private static String found(CacheMessages.Import state) {
+    return state.files() == 0 && state.listed() != null
+        ? Counts.format(state.listed()) + " keys listed"
+        : amount(state) + " found";
+  }
+
+  private static String amount(CacheMessages.Import state) {
+    return Counts.files(state.files()) + " with " + Sizes.format(state.bytes());
+  }
+
+  CacheMessages.Import await() {
+    PrintWriter err = program.getErr();
+    long directory = top.inode();
+    CacheMessages.Import state = ask(directory, 0);
+    long advancedAt = System.nanoTime();
+    try (ProgressLine progress = new ProgressLine(err)) {
+      for (long pause = FIRST_PAUSE_MILLIS;
+          !state.finished();
+          pause = Math.min(2 * pause, LONGEST_PAUSE_MILLIS)) {
+        sleep(pause);
+        CacheMessages.Import now = ask(directory, state.host());
+        if (!now.equals(state)) {
+          advancedAt = System.nanoTime();
+          progress.show(() -> found(now));
+        } else if (System.nanoTime() - advancedAt > SILENCE.toNanos()) {
+          advancedAt = System.nanoTime();
+          progress.note(
+              "waiting for " + now.origin() + "; the import goes on if you interrupt this");
+        }
+        state = now;
+      }
+    }
+    return state;
+  }
+
+  private CacheMessages.Import ask(long directory, long host) {
+    return top.node()
+        .control()
+        .ask(ControlCommand.CACHE_REFRESH, new CacheMessages.Refresh(directory, host));
+  }
+
+  private static void sleep(long millis) {
+    try {
+      Thread.sleep(millis);
+    } catch (InterruptedException e) {
+      throw new CommandException("interrupted", e);
+    }
+  }
+}

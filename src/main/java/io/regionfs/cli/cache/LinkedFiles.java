@@ -1,0 +1,95 @@
+package io.regionfs.cli.cache;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Program;
+import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.meta.Metadata;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.TerminalText;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.Iterator;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The symbolic links that a command meets. A model of the Hugging Face hub is a directory of
+ * nothing else, and "0 files" would be no success. Links are resolved in this process, so with the
+ * user's rights.
+ */
+final class LinkedFiles {
+  /** So many entries of an origin are searched for links. */
+  private static final int MOST_EXAMINED = 10_000;
+
+  private final MountTable mounts = MountTable.now();
+  private boolean anySealed;
+  private String complaint = "";
+
+  /** Empty unless the link leads to a sealed file in its own mount. */
+  Optional<Path> sealedTarget(Path link) {
+    Optional<Path> file =
+        fileOf(link).filter(real -> mounts.above(real).equals(mounts.above(link)));
+    if (file.isPresent()
+        && ("1".equals(MountedPath.attribute(file.get(), Metadata.SEALED))
+            || MountedPath.cacheAbove(file.get(), mounts).isPresent())) {
+      anySealed = true;
+      return file;
+    }
+    if (complaint.isEmpty() && !Files.isDirectory(link)) {
+      complaint =
+          link
+              + file.map(
+                      real ->
+                          " leads to a file that is not sealed: run "
+                              + Program.command("seal", Objects.requireNonNull(real.getParent())))
+                  .orElse(
+                      " leads to no file of this mount: copy the files themselves, with 'cp -rL'");
+    }
+    return Optional.empty();
+  }
+
+  Optional<Path> sealedTarget(String link) {
+    try {
+      return sealedTarget(Path.of(link));
+    } catch (InvalidPathException e) {
+      return Optional.empty(); // the locale has no such name
+    }
+  }
+
+  /** For a command that has found no regular file. */
+  void requireSealedTarget() {
+    if (!anySealed && !complaint.isEmpty()) {
+      throw new CommandException(
+          TerminalText.escape("there are only symbolic links, and " + complaint));
+    }
+  }
+
+  /** The lowest directory that has the origin and the files to which its links lead. */
+  static Path directoryWithTargets(Path origin) {
+    Path top = origin;
+    try (Stream<Path> entries = Files.walk(origin)) {
+      Iterator<Path> links = entries.limit(MOST_EXAMINED).filter(Files::isSymbolicLink).iterator();
+      while (links.hasNext()) {
+        Path target = fileOf(links.next()).orElse(top);
+        while (!target.startsWith(top)) {
+          top = Objects.requireNonNull(top.getParent());
+        }
+      }
+    } catch (IOException | UncheckedIOException e) {
+      return top; // the import has named what cannot be read
+    }
+    return top;
+  }
+
+  private static Optional<Path> fileOf(Path link) {
+    try {
+      return Optional.of(link.toRealPath()).filter(Files::isRegularFile);
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+}

@@ -1,0 +1,213 @@
+package io.regionfs.cli.cache;
+
+import io.regionfs.admin.Blocked;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.FileMessages;
+import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.ProgressLine;
+import io.regionfs.admin.ReplicaMessages;
+import io.regionfs.admin.ReplicaRun;
+import io.regionfs.cli.lookup.BlockedArguments;
+import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.cli.output.JsonOption;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.model.UserInput;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.TerminalText;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** The arguments and the output that {@code prefetch} and {@code evict} share. */
+final class ReplicaArguments {
+  private static final String ALL = "all";
+  private static final int MOST_CAUSES = 5;
+
+  @Spec(Spec.Target.MIXEE)
+  private @Nullable CommandSpec spec;
+
+  @Option(
+      names = "--hosts",
+      paramLabel = "HOST",
+      split = ",",
+      description = "Names of hosts, or 'all' for all that lend memory. Default: this host.")
+  private List<String> names = List.of();
+
+  @Mixin private JsonOption json = new JsonOption();
+
+  @Parameters(
+      paramLabel = "PATH",
+      arity = "1..*",
+      description = "Sealed files, and directories with everything below them.")
+  private List<Path> paths = List.of();
+
+  /** The output of {@code --json}. */
+  record Results(List<ReplicaRun.Result> hosts, List<Blocked> blocked) implements Blocked.Report {}
+
+  /**
+   * @param done what has happened to the files that count, such as "evicted"
+   */
+  int run(ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> command, String done) {
+    List<Blocked> blocked = new ArrayList<>();
+    List<Path> usable = BlockedArguments.usable(paths, blocked::add);
+    // If all are blocked, the first is refused with its cause.
+    List<MountedPath> found =
+        (usable.isEmpty() ? paths : usable).stream().map(MountedPath::of).toList();
+    RunningMounts.Entry node = found.get(0).node();
+    if (!found.stream().allMatch(path -> path.node().equals(node))) {
+      throw new CommandException("the paths are in several mounts: give those of one at a time");
+    }
+    HostMessages.Hosts cluster = node.control().ask(ControlCommand.HOSTS);
+    List<HostMessages.Host> hosts = hosts(node, cluster);
+    List<String> denied = new ArrayList<>();
+    LinkedFiles links = new LinkedFiles();
+    List<ReplicaRun.File> files =
+        files(found, links, cluster.self() != null, denied::add, blocked::add);
+    long total = hosts.size() * files.stream().mapToLong(ReplicaRun.File::size).sum();
+    PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
+    List<ReplicaRun.Result> results;
+    try (ProgressLine line = new ProgressLine(err)) {
+      results =
+          new ReplicaRun(node.control(), command, hosts, files)
+              .run(
+                  bytes ->
+                      line.show(
+                          () -> Sizes.format(bytes) + " of " + Sizes.format(total) + " " + done));
+    }
+    json.print(
+        new Results(results, blocked), out -> results.forEach(one -> out.println(line(one, done))));
+    denied.forEach(path -> err.println(TerminalText.escape(path + ": permission denied")));
+    Blocked.print(blocked, err);
+    checkFailures(results, err, done);
+    if (!denied.isEmpty()) {
+      throw new CommandException(
+          "left out "
+              + Counts.of(denied.size(), "directory", "directories")
+              + " that you may not read");
+    }
+    Blocked.requireNone(blocked);
+    if (files.isEmpty() && command.equals(ControlCommand.PREFETCH)) {
+      links.requireSealedTarget();
+    }
+    return ExitCodes.DONE;
+  }
+
+  private List<HostMessages.Host> hosts(RunningMounts.Entry node, HostMessages.Hosts cluster) {
+    List<HostMessages.Host> all = cluster.hosts().stream().filter(host -> !host.program()).toList();
+    List<String> known =
+        Stream.concat(Stream.of(ALL), all.stream().map(HostMessages.Host::name)).toList();
+    List<String> wanted =
+        names.isEmpty()
+            ? List.of(
+                Objects.requireNonNullElseGet(
+                    cluster.self(), () -> node.control().ask(ControlCommand.STATUS).node().name()))
+            : names.stream().map(name -> UserInput.hostName(name, known)).toList();
+    for (String name : wanted) {
+      if (!known.contains(name)) {
+        throw new CommandException(
+            "the cluster has no host " + name + ": see 'regionfs host list'");
+      }
+    }
+    // A host that has ended may have the name of one that is up.
+    Map<String, HostMessages.Host> chosen = new LinkedHashMap<>();
+    for (HostMessages.Host host : all) {
+      if (wanted.contains(host.name())
+          || (wanted.contains(ALL) && host.alive() && !host.readOnly())) {
+        chosen.merge(host.name(), host, (one, other) -> one.alive() ? one : other);
+      }
+    }
+    return List.copyOf(chosen.values());
+  }
+
+  /**
+   * @param checked whether the node checks this user's rights, by the paths
+   * @param denied is told of each directory that is left out for these rights
+   */
+  private static List<ReplicaRun.File> files(
+      List<MountedPath> paths,
+      LinkedFiles links,
+      boolean checked,
+      Consumer<String> denied,
+      Consumer<Blocked> blocked) {
+    Map<Long, ReplicaRun.File> files = new LinkedHashMap<>();
+    Consumer<ReplicaRun.File> add = file -> files.putIfAbsent(file.inode(), file);
+    for (MountedPath path : paths) {
+      String top = checked ? path.node().control().pathInMount(path.path()) : "";
+      int prefix = NativeText.of(path.path().toString()).length();
+      if (Files.isDirectory(path.path())) {
+        path.tree()
+            .forEachInode(
+                found -> {
+                  FileMessages.Entry entry = found.entry();
+                  if (entry.isFile()) {
+                    String inMount = checked ? top + found.path().substring(prefix) : "";
+                    add.accept(
+                        new ReplicaRun.File(
+                            found.shownPath(), inMount, entry.inode(), entry.size()));
+                  } else if (entry.isSymlink()) {
+                    links
+                        .sealedTarget(found.shownPath())
+                        .ifPresent(
+                            real -> add.accept(file(new MountedPath(path.node(), real), checked)));
+                  }
+                },
+                denied)
+            .forEach(blocked);
+      } else {
+        add.accept(file(path, checked));
+      }
+    }
+    return List.copyOf(files.values());
+  }
+
+  private static ReplicaRun.File file(MountedPath file, boolean checked) {
+    Path path = file.path();
+    String inMount = checked ? file.node().control().pathInMount(path) : "";
+    return new ReplicaRun.File(path.toString(), inMount, file.inode(), path.toFile().length());
+  }
+
+  private static String line(ReplicaRun.Result result, String done) {
+    String rest =
+        result.filesElsewhere() == 0
+            ? ""
+            : "; " + Counts.files(result.filesElsewhere()) + " on other hosts, for lack of room";
+    return "%s: %s with %s %s%s"
+        .formatted(
+            result.host(), Counts.files(result.files()), Sizes.format(result.bytes()), done, rest);
+  }
+
+  private static void checkFailures(List<ReplicaRun.Result> results, PrintWriter err, String done) {
+    long hosts = 0;
+    for (ReplicaRun.Result result : results) {
+      for (ReplicaRun.Failure failure : result.failures().stream().limit(MOST_CAUSES).toList()) {
+        String more =
+            failure.files() == 1 ? "" : " and " + Counts.format(failure.files() - 1) + " more";
+        err.println(
+            TerminalText.escape(
+                result.host() + ": " + failure.path() + more + ": " + failure.cause()));
+      }
+      hosts += result.failures().isEmpty() ? 0 : 1;
+    }
+    err.flush();
+    if (hosts > 0) {
+      throw new CommandException("not all files were " + done + " on " + Counts.of(hosts, "host"));
+    }
+  }
+}

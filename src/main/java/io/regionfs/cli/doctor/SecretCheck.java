@@ -1,0 +1,78 @@
+package io.regionfs.cli.doctor;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.auth.ClusterSecret;
+import io.regionfs.auth.tls.Encryption;
+import io.regionfs.cli.options.FabricOptions;
+import io.regionfs.daemon.OpenPorts;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.doctor.Finding;
+import io.regionfs.doctor.Finding.Verdict;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks the secret file, and whether a mount with the given options, or one that runs, serves
+ * other hosts without a secret.
+ */
+final class SecretCheck {
+  private static final String CHECK = "secret";
+
+  private SecretCheck() {}
+
+  /**
+   * @param listen the address of a mount that is planned; null: none
+   */
+  static Finding examine(FabricOptions options, @Nullable InetSocketAddress listen) {
+    ClusterSecret secret;
+    boolean encrypts = options.request().encrypts();
+    try {
+      secret = options.secret();
+      if (encrypts) {
+        Encryption unused = Encryption.with(secret);
+      }
+    } catch (CommandException | IOException e) {
+      return new Finding(CHECK, Verdict.FAIL, String.valueOf(e.getMessage()), "");
+    }
+    if (listen != null && !OpenPorts.warning(listen.getAddress(), secret).isEmpty()) {
+      return open(listen.getAddress().getHostAddress());
+    }
+    List<Path> open =
+        new RunningMounts(Directories.ofThisProcess().runtime())
+            .all().stream()
+                .filter(node -> node.isRunning() && isOpen(node))
+                .map(RunningMounts.Entry::mountPoint)
+                .toList();
+    if (!open.isEmpty()) {
+      return open("the ports of " + open.get(0));
+    }
+    return new Finding(
+        CHECK,
+        Verdict.OK,
+        secret.isPresent()
+            ? options.secretFile() + " can be used" + (encrypts ? ", also to encrypt" : "")
+            : "none: only needed where other hosts connect",
+        "");
+  }
+
+  private static Finding open(String where) {
+    return new Finding(
+        CHECK,
+        Verdict.WARN,
+        "anyone who reaches " + where + " can read and write all files",
+        OpenPorts.ADVICE);
+  }
+
+  private static boolean isOpen(RunningMounts.Entry node) {
+    try {
+      return node.control().ask(ControlCommand.STATUS).node().openToAll();
+    } catch (CommandException e) {
+      return false; // 'status' says what is wrong with it
+    }
+  }
+}

@@ -1,0 +1,138 @@
+package io.regionfs.cli.files;
+
+import io.regionfs.admin.Blocked;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.FileMessages;
+import io.regionfs.cli.lookup.BlockedArguments;
+import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.cli.output.JsonOption;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.model.Counts;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Compares the copies of files. */
+@Command(
+    name = "check",
+    sortOptions = false,
+    description = {
+      "Verify that the copies of files are complete and equal.",
+      "%nPrograms can use the files during the check. A copy that differs from the home"
+          + " is rebuilt. The exit code is 1 if a copy was missing or different. The attribute"
+          + " user.regionfs.replicas sets how many hosts have a file.%n"
+    },
+    footer = {"%nExample:", "  regionfs check /mnt/regions/checkpoints"})
+public final class CheckCommand implements Callable<Integer> {
+
+  @Spec private @Nullable CommandSpec spec;
+
+  @Mixin private final JsonOption json = new JsonOption();
+
+  @Parameters(
+      paramLabel = "PATH",
+      arity = "0..*",
+      description = "Files or directory trees. Default: the only mount.")
+  private List<Path> paths = List.of();
+
+  private long files;
+  private final List<Problem> problems = new ArrayList<>();
+  private final List<Blocked> blocked = new ArrayList<>();
+
+  /** How many copies of a file are missing, and how many differed and are being made again. */
+  private record Problem(String path, long inode, long missing, long different, boolean lost) {
+    String text() {
+      if (lost) {
+        return "lost";
+      }
+      return different > 0
+          ? different + " different, being rebuilt"
+          : missing + " missing, or still being copied";
+    }
+  }
+
+  private record Report(long files, List<Problem> problems, List<Blocked> blocked)
+      implements Blocked.Report {}
+
+  @Override
+  public Integer call() {
+    List<Path> given = paths.isEmpty() ? List.of(MountedPath.orOnlyMount(null)) : paths;
+    BlockedArguments.usable(given, blocked::add).forEach(path -> check(MountedPath.of(path)));
+    json.print(
+        new Report(files, problems, blocked),
+        out ->
+            out.println(
+                Counts.files(files)
+                    + " with copies"
+                    + (problems.isEmpty() && blocked.isEmpty()
+                        ? ": all copies are there and equal"
+                        : "")));
+    Blocked.print(blocked, Objects.requireNonNull(spec).commandLine().getErr());
+    if (!problems.isEmpty()) {
+      throw new CommandException(
+          Counts.of(problems.size(), "file has", "files have")
+              + " missing or different copies: 'regionfs status' shows the repair"
+              + (problems.stream().anyMatch(Problem::lost)
+                  ? "; lost files can only be removed"
+                  : ""));
+    }
+    Blocked.requireNone(blocked);
+    return ExitCodes.DONE;
+  }
+
+  private PrintWriter out() {
+    return Objects.requireNonNull(spec).commandLine().getOut();
+  }
+
+  private void check(MountedPath path) {
+    if (Files.isDirectory(path.path())) {
+      blocked.addAll(
+          path.tree()
+              .forEachInode(
+                  found -> {
+                    FileMessages.Entry file = found.entry();
+                    if (file.isFile() && file.replicas() > 1 && file.mayHaveBytes()) {
+                      compare(path.node(), found.shownPath(), file.inode());
+                    }
+                  }));
+    } else {
+      compare(path.node(), path.path().toString(), path.inode());
+    }
+  }
+
+  private void compare(RunningMounts.Entry node, String path, long inode) {
+    long on = 0;
+    long missing = 0;
+    long different = 0;
+    boolean lost = false;
+    do {
+      FileMessages.Compared answer =
+          node.control().ask(ControlCommand.CHECK_COPIES, new FileMessages.Compare(inode, on));
+      on = answer.on();
+      missing = Math.max(missing, answer.missing());
+      different += answer.different();
+      lost |= answer.lost();
+    } while (on != 0);
+    files++;
+    if (missing == 0 && different == 0) {
+      return;
+    }
+    Problem problem = new Problem(path, inode, missing, different, lost);
+    problems.add(problem);
+    if (!json.wanted()) {
+      out().println(path + ": " + problem.text());
+    }
+  }
+}

@@ -1,0 +1,69 @@
+package io.regionfs.cli.files;
+
+import static io.regionfs.cli.output.Table.number;
+import static io.regionfs.cli.output.Table.text;
+
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.QuotaMessages;
+import io.regionfs.cli.lookup.MountQuestion;
+import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.Table;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.posix.Users;
+import java.io.PrintWriter;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/** Shows the quotas of a filesystem. */
+@Command(
+    name = "list",
+    sortOptions = false,
+    description = {
+      "List the quotas and their use.",
+      "%nA directory's use includes everything below it. A removed file counts while it"
+          + " is open. Ordinary users see their own quota, and those of the directories that"
+          + " they can see.%n"
+    })
+final class QuotaListCommand implements Callable<Integer> {
+
+  @Mixin private final MountQuestion question = new MountQuestion();
+
+  @Override
+  public Integer call() {
+    var unused =
+        question.ask(
+            ControlCommand.QUOTA_LIST, new ControlCommand.Empty(), QuotaListCommand::print);
+    return ExitCodes.DONE;
+  }
+
+  private static void print(QuotaMessages.Quotas answer, PrintWriter out) {
+    if (answer.quotas().isEmpty()) {
+      out.println("no quota is set");
+      return;
+    }
+    Table table =
+        new Table(number("memory"), number("limit"), number("files"), number("limit"), text("of"));
+    for (QuotaMessages.Quota quota : answer.quotas()) {
+      table.row(
+          Sizes.format(quota.bytes()),
+          quota.maxBytes() == null ? "none" : Sizes.format(quota.maxBytes()),
+          Counts.format(quota.files()),
+          quota.maxFiles() == null ? "none" : Counts.format(quota.maxFiles()),
+          subject(quota));
+    }
+    table.lines(Screen.ofOutput()).forEach(out::println);
+  }
+
+  static String subject(QuotaMessages.Subject quota) {
+    Long number = quota.user();
+    if (number != null) {
+      String name = Users.nameOf(number.intValue());
+      return "user " + (name == null ? number : name + " (" + number + ")");
+    }
+    String path = quota.directory();
+    return path == null ? "a directory that was removed and is still open" : path;
+  }
+}

@@ -1,0 +1,92 @@
+package io.regionfs.cli.lookup;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.ShellWords;
+import io.regionfs.restart.KeptConnection;
+import io.regionfs.restart.Watchdog;
+import io.regionfs.restart.WatchdogNote;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the node that a command is meant for, or says why none runs. */
+public final class ChosenMount {
+  private ChosenMount() {}
+
+  /**
+   * The mount that the user means.
+   *
+   * @param directory in the mount; null: the only mount
+   */
+  public static RunningMounts.Entry of(@Nullable Path directory) {
+    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
+    return directory == null ? only(running) : at(running, directory);
+  }
+
+  public static RunningMounts.Entry at(RunningMounts running, Path directory) {
+    Path mountPoint = Directories.mountPoint(directory, MountTable.now());
+    RunningMounts.Entry node =
+        running.at(mountPoint).or(() -> running.above(mountPoint)).orElse(null);
+    if (node == null) {
+      return RootsMounts.above(mountPoint);
+    }
+    WatchdogNote note = WatchdogNote.read(running.watchdogNote(node.mountPoint()));
+    if (!node.isRunning() && KeptConnection.exists(running.watchdogNote(node.mountPoint()))) {
+      throw new CommandException(
+          "the process of "
+              + node.mountPoint()
+              + " is being restarted. Programs wait for it: see the logs of this host's two pods");
+    }
+    if (!node.isRunning() && note.isHeld()) {
+      throw new CommandException(
+          "the process of "
+              + node.mountPoint()
+              + " is being restarted. Programs wait for it, at most "
+              + Watchdog.PATIENCE.toSeconds()
+              + " s: see the log in "
+              + node.stateDirectory());
+    }
+    if (!node.isRunning() && !note.reason().isEmpty()) {
+      throw new CommandException(
+          node.mountPoint()
+              + " has ended, because "
+              + note.reason()
+              + ": "
+              + Deployments.afterEnd(node));
+    }
+    if (!node.isRunning()) {
+      throw new CommandException(
+          "the process of "
+              + mountPoint
+              + " was killed (pid "
+              + node.pid()
+              + "): "
+              + Deployments.afterEnd(node));
+    }
+    return node;
+  }
+
+  static RunningMounts.Entry only(RunningMounts running) {
+    List<RunningMounts.Entry> alive =
+        running.all().stream().filter(RunningMounts.Entry::isRunning).toList();
+    if (alive.isEmpty() && !running.all().isEmpty()) {
+      return at(running, running.all().get(0).mountPoint()); // says that it was killed
+    }
+    if (alive.isEmpty()) {
+      alive = RootsMounts.all();
+    }
+    if (alive.isEmpty()) {
+      throw new CommandException(
+          "no RegionFS is mounted by this user: " + Deployments.mountCommand());
+    }
+    if (alive.size() > 1) {
+      throw new CommandException(
+          "there are several mounts, name one: "
+              + ShellWords.command(alive.stream().map(RunningMounts.Entry::mountPoint).toArray()));
+    }
+    return alive.get(0);
+  }
+}

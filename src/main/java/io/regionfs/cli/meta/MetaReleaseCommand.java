@@ -1,0 +1,58 @@
+package io.regionfs.cli.meta;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.UserInput;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** Gives the directories of a lost host to all others. */
+@Command(
+    name = "release",
+    sortOptions = false,
+    description = {
+      "Release a lost host's directories to the other hosts.",
+      "%nA host changes its delegated directories locally, and commits the changes within"
+          + " a second. If the host is lost, the trees of its own files that it was changing"
+          + " fail with EIO until it returns,"
+          + " or for five minutes (meta --release-after). This command releases them now. The"
+          + " host's uncommitted changes are lost.%n"
+    })
+final class MetaReleaseCommand implements Callable<Integer> {
+  @Mixin private final ReplicaAccess access = new ReplicaAccess();
+
+  @Parameters(index = "0", paramLabel = "HOST", description = "The host's name, as in 'host list'.")
+  private String name = "";
+
+  @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
+  private @Nullable Path directory;
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    return access.useMetadata(directory, this::release);
+  }
+
+  private int release(MetadataClient metadata) {
+    List<ClusterNode> all = metadata.nodes();
+    name = UserInput.hostName(name, all.stream().map(ClusterNode::name).toList());
+    List<ClusterNode> nodes = all.stream().filter(node -> node.name().equals(name)).toList();
+    if (nodes.isEmpty()) {
+      throw new CommandException("no host has the name " + name + ": see 'regionfs host list'");
+    }
+    if (nodes.stream().allMatch(ClusterNode::alive)) {
+      throw new CommandException("host " + name + " is up, so its directories need no release");
+    }
+    nodes.stream().filter(node -> !node.alive()).forEach(node -> metadata.release(node.id()));
+    access.out().println("the directories of " + name + " are free");
+    access.out().flush();
+    return ExitCodes.DONE;
+  }
+}

@@ -1,0 +1,94 @@
+package io.regionfs.cli.meta;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ReplicaCalls;
+import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.daemon.meta.ReplicaAddresses;
+import io.regionfs.proto.Administration;
+import io.regionfs.proto.ReplicaAddress;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** Removes a replica from the cluster. */
+@Command(
+    name = "remove",
+    sortOptions = false,
+    description = {
+      "Remove a replica from a metadata service.",
+      "%nThe replica need not be running. If it runs, stop it afterwards. If it is the"
+          + " leader, another replica takes over first. Its id cannot be used again.%n"
+    })
+final class MetaRemoveCommand implements Callable<Integer> {
+  @Mixin private final ReplicaAccess access = new ReplicaAccess();
+
+  @Parameters(index = "0", paramLabel = "ID", description = "The replica's id.")
+  private String replica = "";
+
+  @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
+  private @Nullable Path directory;
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    int id = access.parsed(() -> ReplicaAddresses.id(replica));
+    return access.use(directory, replicas -> remove(replicas, id));
+  }
+
+  private int remove(ReplicaCalls replicas, int id) throws InterruptedException {
+    List<ReplicaCalls.Answer> answers = replicas.status();
+    check(answers, ReplicaCalls.voters(answers), id);
+    new ReplicaChange(replicas, access.out())
+        .carryOut(
+            "removing replica " + id,
+            Administration.newBuilder().setRemove(id),
+            now ->
+                ReplicaCalls.leader(now)
+                    .map(ReplicaCalls.Answer::reply)
+                    .filter(reply -> reply.getVotersList().stream().noneMatch(v -> v.getId() == id))
+                    .isPresent());
+    return ExitCodes.DONE;
+  }
+
+  private static void check(
+      List<ReplicaCalls.Answer> answers, List<ReplicaAddress> voters, int id) {
+    if (voters.isEmpty()) {
+      ReplicaCalls.needLeader(answers);
+    }
+    List<Integer> ids = voters.stream().map(ReplicaAddress::getId).sorted().toList();
+    if (!ids.contains(id)) {
+      throw new CommandException(
+          "replica "
+              + id
+              + " is not a member; the members are "
+              + ids.stream().map(String::valueOf).collect(Collectors.joining(", ")));
+    }
+    if (ids.size() == 1) {
+      throw new CommandException(
+          "replica " + id + " is the only one: add another first, or end it with its cluster");
+    }
+    List<Integer> rest = ids.stream().filter(other -> other != id).toList();
+    long answering =
+        rest.stream()
+            .filter(
+                other ->
+                    ReplicaCalls.byId(answers, other).filter(a -> a.reply() != null).isPresent())
+            .count();
+    if (answering <= rest.size() / 2) {
+      throw new CommandException(
+          "without replica "
+              + id
+              + " there would be no majority: of the other "
+              + rest.size()
+              + " only "
+              + answering
+              + (answering == 1 ? " answers" : " answer")
+              + ". Start those that do not, or remove them first");
+    }
+  }
+}

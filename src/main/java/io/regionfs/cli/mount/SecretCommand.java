@@ -1,0 +1,71 @@
+package io.regionfs.cli.mount;
+
+import io.regionfs.auth.SecretFile;
+import io.regionfs.cli.output.ExitCodes;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Makes the secret of a cluster. */
+@Command(
+    name = "secret",
+    sortOptions = false,
+    description = {
+      "Create the secret that hosts need to join a cluster.",
+      "%nA host with --secret-file connects only to hosts with the same secret. Copy the"
+          + " file to all hosts. Only its owner may be able to read it.%n"
+    },
+    commandListHeading = "%nCommands:%n",
+    footer = {
+      "%nExample:",
+      "  regionfs secret new /etc/regionfs.secret",
+      "  regionfs mount /mnt/regions --listen 10.0.0.1 --secret-file /etc/regionfs.secret"
+    })
+public final class SecretCommand implements Runnable {
+  @Spec private @Nullable CommandSpec spec;
+
+  @Override
+  public void run() {
+    if (spec != null) {
+      throw new ParameterException(spec.commandLine(), "a command is missing: new or read-only");
+    }
+  }
+
+  @Command(
+      name = "read-only",
+      description = {
+        "Write a secret for read-only hosts into a new file.",
+        "%nThis secret is derived from the cluster's. A host that has only this file can"
+            + " read all files, but change nothing. Mount there with --read-only-host.%n"
+      })
+  int createForReadOnlyHosts(
+      @Parameters(paramLabel = "SECRET", description = "The cluster's secret.") Path secret,
+      @Parameters(paramLabel = "FILE", description = "Must not exist yet.") Path file)
+      throws IOException {
+    SecretFile.createForReadOnlyHosts(secret, file);
+    say("secret for read-only hosts in " + file + ": copy it to them, and not the cluster's");
+    return ExitCodes.DONE;
+  }
+
+  private void say(String text) {
+    if (spec != null) {
+      PrintWriter out = spec.commandLine().getOut();
+      out.println(text);
+      out.flush();
+    }
+  }
+
+  @Command(name = "new", description = "Write a new secret into a new file.")
+  int create(@Parameters(paramLabel = "FILE", description = "Must not exist yet.") Path file)
+      throws IOException {
+    SecretFile.create(file);
+    say("new secret in " + file + ": copy it to all hosts of the cluster");
+    return ExitCodes.DONE;
+  }
+}

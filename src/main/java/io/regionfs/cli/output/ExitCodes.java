@@ -1,0 +1,10 @@
+package io.regionfs.cli.output;
+
+/** The exit codes of all commands. */
+public final class ExitCodes {
+  public static final int DONE = 0;
+  public static final int FAILED = 1;
+  public static final int WRONG_USAGE = 2;
+
+  private ExitCodes() {}
+}

@@ -1,0 +1,94 @@
+package io.regionfs.cli.persist;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.state.Directories;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An archive that is being written. It has another name until it is complete and on the disk, so
+ * that nobody takes half of it for the whole.
+ */
+final class ArchiveFile implements AutoCloseable {
+  private final Path target;
+  private final Path part;
+  private final boolean overwrite;
+  private final FileChannel channel;
+  private final Thread removal;
+
+  private ArchiveFile(Path target, Path part, boolean overwrite) throws IOException {
+    this.overwrite = overwrite;
+    this.target = target;
+    this.part = part;
+    this.channel = FileChannel.open(part, StandardOpenOption.WRITE);
+    this.removal = new Thread(this::remove, "regionfs-remove-part");
+    Runtime.getRuntime().addShutdownHook(removal);
+  }
+
+  /**
+   * @throws CommandException if there is such a file and it is not to be replaced
+   */
+  static ArchiveFile create(Path given, boolean overwrite) throws IOException {
+    Path target = Files.exists(given) ? given.toRealPath() : given.toAbsolutePath();
+    Path name = target.getFileName();
+    if (name == null || Files.isDirectory(target)) {
+      throw new CommandException(given + " is a directory: name a file in it");
+    }
+    if (!overwrite && Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
+      throw new CommandException(
+          given + " is there already: give another name, or --overwrite to replace it");
+    }
+    Path directory = target.resolveSibling("");
+    return new ArchiveFile(
+        target, Files.createTempFile(directory, "." + name + ".", ".part"), overwrite);
+  }
+
+  FileChannel channel() {
+    return channel;
+  }
+
+  /** Where the bytes are until the archive is complete. */
+  Path part() {
+    return part;
+  }
+
+  /** Gives the archive its name. */
+  void complete() throws IOException {
+    channel.force(true);
+    if (overwrite) {
+      Files.move(part, target, StandardCopyOption.ATOMIC_MOVE);
+    } else {
+      Files.move(part, target); // fails if somebody has made such a file meanwhile
+    }
+    try (FileChannel directory =
+        FileChannel.open(target.resolveSibling(""), StandardOpenOption.READ)) {
+      directory.force(true);
+    }
+  }
+
+  private void remove() {
+    @Nullable String failure = null;
+    try {
+      Files.deleteIfExists(part);
+    } catch (IOException e) {
+      failure = Directories.explain(e);
+    }
+    if (failure != null) {
+      System.err.println("A part of an archive is left: " + failure);
+    }
+  }
+
+  /** Removes the archive if it is not complete. */
+  @Override
+  public void close() throws IOException {
+    channel.close();
+    remove();
+    Runtime.getRuntime().removeShutdownHook(removal);
+  }
+}

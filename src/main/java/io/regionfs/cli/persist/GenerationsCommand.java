@@ -1,0 +1,128 @@
+package io.regionfs.cli.persist;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.cli.options.BucketOptions;
+import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.cli.output.JsonOption;
+import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.Table;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.persist.Generation;
+import io.regionfs.persist.History;
+import io.regionfs.persist.Manifest;
+import io.regionfs.persist.Stability;
+import io.regionfs.persist.Target;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Lists what {@code persist} has written. */
+@Command(
+    name = "generations",
+    sortOptions = false,
+    description = {
+      "List the generations that 'persist' has written.",
+      "%nThe newest is last. LOCATION is the directory in TARGET that has all files of the"
+          + " generation, or else the manifest that says where each is. The exit code is 1 if a"
+          + " manifest is damaged. STATE is quiet, final, recent or partial: 'run' prefers the"
+          + " first two.%n"
+    },
+    footer = {"%nExamples:", "  regionfs generations /backup/run7"})
+public final class GenerationsCommand implements Callable<Integer> {
+  @Spec private @Nullable CommandSpec spec;
+  @Mixin private final JsonOption json = new JsonOption();
+  @Mixin private final BucketOptions buckets = new BucketOptions();
+
+  @Parameters(paramLabel = "TARGET", description = "A directory, or s3://BUCKET/PREFIX.")
+  private String target = "";
+
+  record Listing(String target, List<Row> generations, List<String> problems) {}
+
+  record Row(
+      long generation,
+      String time,
+      long files,
+      long bytes,
+      List<String> growing,
+      String manifest,
+      @Nullable String directory,
+      String state,
+      String reason) {
+    static Row of(Manifest one, Stability stability) {
+      return new Row(
+          one.generation(),
+          one.header().time().truncatedTo(ChronoUnit.SECONDS).toString(),
+          one.files().size(),
+          one.bytes(),
+          one.growing(),
+          one.key(),
+          one.directory().orElse(null),
+          stability.word(),
+          one.assessment()
+              .filter(then -> then.stability() == stability)
+              .map(Manifest.Assessment::reason)
+              .orElse(""));
+    }
+  }
+
+  @Override
+  public Integer call() throws IOException {
+    try (Target opened = Targets.open(target, buckets, Objects.requireNonNull(spec))) {
+      Listing listing = new Listing(opened.toString(), new ArrayList<>(), new ArrayList<>());
+      History history = new History(opened);
+      for (long number : Generation.numbers(opened)) {
+        Generation.read(opened, number).ifPresent(one -> add(one, history, listing));
+      }
+      json.print(listing, out -> print(listing, out));
+      if (!listing.problems.isEmpty()) {
+        throw new CommandException(String.join("; ", listing.problems));
+      }
+    }
+    return ExitCodes.DONE;
+  }
+
+  private static void add(Generation generation, History history, Listing listing) {
+    generation
+        .manifest()
+        .map(one -> Row.of(one, history.stabilityOf(one)))
+        .ifPresentOrElse(
+            listing.generations::add, () -> listing.problems.add(generation.problem()));
+  }
+
+  private static void print(Listing listing, PrintWriter out) {
+    if (listing.generations.isEmpty()) {
+      out.println(listing.target + " has no generations");
+      return;
+    }
+    Table table =
+        new Table(
+            Table.number("GENERATION"),
+            Table.text("TIME"),
+            Table.number("FILES"),
+            Table.number("SIZE"),
+            Table.text("LOCATION"),
+            Table.text("STATE"));
+    for (Row row : listing.generations) {
+      String location = Objects.requireNonNullElse(row.directory, row.manifest);
+      table.row(
+          row.generation,
+          row.time,
+          Counts.format(row.files),
+          Sizes.format(row.bytes),
+          location,
+          row.state);
+    }
+    table.lines(Screen.ofOutput()).forEach(out::println);
+  }
+}

@@ -1,0 +1,83 @@
+package io.regionfs.cli.status;
+
+import static io.regionfs.cli.output.Table.number;
+import static io.regionfs.cli.output.Table.text;
+
+import io.regionfs.admin.ActivityReply;
+import io.regionfs.admin.CacheUse;
+import io.regionfs.cli.output.Table;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.posix.TerminalText;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/** Caches and the places of hot files, as {@code status} and {@code top} show them. */
+final class CacheText {
+  private CacheText() {}
+
+  /**
+   * @param title gives the titles of the columns the case of their command
+   */
+  static Table table(List<CacheUse> caches, UnaryOperator<String> title) {
+    Table table =
+        new Table(
+            number(title.apply("files")).optional(2),
+            number(title.apply("memory")),
+            number(title.apply("hits")).optional(4),
+            number(title.apply("misses")).optional(3),
+            number(title.apply("hit rate")),
+            number(title.apply("evicted")),
+            number(title.apply("expired")).optional(1),
+            number(title.apply("lost")).optional(1),
+            text(title.apply("cache")));
+    for (CacheUse cache : caches) {
+      table.row(
+          Counts.format(cache.files()),
+          Sizes.format(cache.bytes()),
+          Counts.format(cache.hits()),
+          Counts.format(cache.misses()),
+          hitRate(cache.hits(), cache.misses()),
+          count(cache.evictions()),
+          count(cache.expired()),
+          count(cache.lost()),
+          Objects.requireNonNullElse(cache.directory(), "cached copies"));
+    }
+    return table;
+  }
+
+  /** Rounded down, so that 100% means no miss. */
+  private static String hitRate(long hits, long misses) {
+    return hits + misses == 0 ? "-" : 100 * hits / (hits + misses) + "%";
+  }
+
+  private static String count(@Nullable Long value) {
+    return value == null ? "-" : Counts.format(value);
+  }
+
+  /** For a column: the hosts that store the file, then how many have a cached replica. */
+  static String briefPlace(ActivityReply.FileUse file) {
+    List<String> stored = file.storedAt();
+    String hosts = stored.size() <= 2 ? String.join(",", stored) : stored.size() + " hosts";
+    String all =
+        hosts + (file.cachedAt().isEmpty() ? "" : " +" + file.cachedAt().size() + " cached");
+    return all.isEmpty() ? "-" : all.strip();
+  }
+
+  static String name(ActivityReply.FileUse file) {
+    return Objects.requireNonNullElse(file.path(), "inode " + file.inode());
+  }
+
+  static String sentence(ActivityReply.FileUse file) {
+    return TerminalText.escape(
+        name(file)
+            + ", used by "
+            + file.host()
+            + (file.storedAt().isEmpty() ? "" : "; stored at " + String.join(", ", file.storedAt()))
+            + (file.cachedAt().isEmpty()
+                ? ""
+                : "; cached at " + String.join(", ", file.cachedAt())));
+  }
+}

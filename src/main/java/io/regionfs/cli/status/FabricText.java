@@ -1,0 +1,71 @@
+package io.regionfs.cli.status;
+
+import io.regionfs.admin.NodeStatus;
+import io.regionfs.model.Sizes;
+import java.io.PrintWriter;
+import java.util.List;
+
+/** Formats the part about a node's device in the answer to {@code status}. */
+final class FabricText {
+  private static final int SOFTWARE_PORT = 0;
+
+  private FabricText() {}
+
+  static void print(NodeStatus.Device fabric, NodeStatus.Regions regions, PrintWriter out) {
+    StatusText.line(
+        out,
+        "pinned",
+        Sizes.format(regions.pinnedBytes())
+            + " of "
+            + Sizes.format(fabric.pinnedLimitBytes())
+            + " for remote access, "
+            + Sizes.format(fabric.registeredBytes())
+            + " registered in all");
+    if (fabric.lanes() != null) {
+      printLanes(fabric.lanes(), out);
+    }
+    if (fabric.port() == SOFTWARE_PORT) {
+      return;
+    }
+    StatusText.line(
+        out,
+        "device",
+        fabric.registrations()
+            + " of "
+            + fabric.registrationsLimit()
+            + " memory regions, locked memory "
+            + fabric.memoryLock()
+            + (fabric.onDemandPaging() ? ", paging on demand" : ""));
+    StatusText.line(
+        out,
+        "",
+        "MTU "
+            + fabric.mtu()
+            + ", inline "
+            + fabric.inlineBytes()
+            + ", queues of "
+            + fabric.queueDepth()
+            + ", completion queues of "
+            + fabric.completionQueueDepth()
+            + ", "
+            + fabric.readsAndAtomics()
+            + " reads at a time, atomics: "
+            + fabric.atomics());
+  }
+
+  private static void printLanes(List<NodeStatus.Lanes> all, PrintWriter out) {
+    String label = "lanes";
+    for (NodeStatus.Lanes lanes : all) {
+      StatusText.line(
+          out,
+          label,
+          "%s to %s, %s moved%s"
+              .formatted(
+                  lanes.open(),
+                  lanes.peer(),
+                  Sizes.format(lanes.bytes()),
+                  lanes.trouble() == null ? "" : "; " + lanes.trouble()));
+      label = "";
+    }
+  }
+}

@@ -1,0 +1,100 @@
+package io.regionfs.cli.status;
+
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.Json;
+import io.regionfs.admin.NodeStatus;
+import io.regionfs.admin.Program;
+import io.regionfs.cli.lookup.ChosenMount;
+import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.RunningMounts;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Shows a cluster as one of its nodes sees it. */
+@Command(
+    name = "status",
+    sortOptions = false,
+    description = {
+      "Show whether all is well, and the details of a mount.",
+      "%nThe first line is 'All is well' or the number of problems. Each problem is"
+          + " listed with its remedy. Then come this mount's ports, device, memory and counters,"
+          + " and a table of all hosts.%n"
+    },
+    footer = {"%nExamples:", "  regionfs status", "  regionfs status --json /mnt/regions"})
+public final class StatusCommand implements Callable<Integer> {
+  @Spec private @Nullable CommandSpec spec;
+
+  @Option(names = "--json", description = "Print one JSON object.")
+  private boolean json;
+
+  @Parameters(
+      paramLabel = "DIR",
+      arity = "0..1",
+      description = "A mount, or a path in it. Default: the only mount; several are listed.")
+  private @Nullable Path directory;
+
+  @Override
+  public Integer call() {
+    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
+    List<RunningMounts.Entry> all = running.all();
+    if (directory == null && all.stream().filter(RunningMounts.Entry::isRunning).count() > 1) {
+      list(all);
+      return ExitCodes.DONE;
+    }
+    RunningMounts.Entry node = ChosenMount.of(directory);
+    Map<String, @Nullable Object> status = node.control().askForJson(ControlCommand.STATUS);
+    if (spec != null) {
+      PrintWriter out = spec.commandLine().getOut();
+      if (json) {
+        out.println(Json.write(status));
+      } else {
+        StatusText.print(Json.convert(status, NodeStatus.class), out);
+      }
+      out.flush();
+    }
+    return ExitCodes.DONE;
+  }
+
+  private void list(List<RunningMounts.Entry> nodes) {
+    if (spec == null) {
+      return;
+    }
+    PrintWriter out = spec.commandLine().getOut();
+    if (json) {
+      out.println(
+          Json.write(Map.of("mounts", nodes.stream().map(StatusCommand::describe).toList())));
+    } else {
+      nodes.forEach(node -> out.println(line(node)));
+    }
+    out.flush();
+  }
+
+  private static Map<String, Object> describe(RunningMounts.Entry node) {
+    Map<String, Object> mount = new LinkedHashMap<>();
+    mount.put("mountPoint", node.mountPoint().toString());
+    mount.put("pid", node.pid());
+    mount.put("running", node.isRunning());
+    mount.put("stateDirectory", node.stateDirectory().toString());
+    return mount;
+  }
+
+  private static String line(RunningMounts.Entry node) {
+    boolean running = node.isRunning();
+    return node.mountPoint()
+        + (running ? " (process " : " (killed: process ")
+        + node.pid()
+        + "): "
+        + Program.command(running ? "status" : "umount", node.mountPoint());
+  }
+}

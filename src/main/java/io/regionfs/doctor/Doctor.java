@@ -1,0 +1,58 @@
+package io.regionfs.doctor;
+
+import io.regionfs.posix.Architecture;
+import io.regionfs.verbs.device.RdmaDevices;
+import io.regionfs.verbs.disni.FabricSelection;
+import java.net.SocketException;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Runs all checks of a machine. Those without which nothing can be mounted come first. */
+public final class Doctor {
+  private final ExaminedMachine machine;
+  private final RdmaChecks rdma;
+
+  Doctor(RdmaChecks rdma) {
+    this.machine = rdma.machine();
+    this.rdma = rdma;
+  }
+
+  public static Doctor ofThisMachine() throws SocketException {
+    return new Doctor(
+        new RdmaChecks(
+            ExaminedMachine.ofThisProcess(), RdmaDevices.ofThisHost(), FabricSelection::examine));
+  }
+
+  public List<Finding> examine() {
+    List<Finding> findings = new ArrayList<>();
+    findings.add(java());
+    findings.add(processor());
+    findings.addAll(new FuseChecks(machine).examine());
+    findings.addAll(new MemoryChecks(machine).examine());
+    findings.addAll(rdma.examine());
+    findings.addAll(new NetworkChecks(machine).examine());
+    findings.addAll(new KernelChecks(machine).examine());
+    return List.copyOf(findings);
+  }
+
+  private static Finding processor() {
+    String refusal = Architecture.refusal();
+    if (refusal.isEmpty()) {
+      return Finding.ok("processor", Architecture.name() + ", pages of 4 KiB");
+    }
+    int cure = refusal.indexOf(": ");
+    return Finding.fail("processor", refusal.substring(0, cure), refusal.substring(cure + 2));
+  }
+
+  private static Finding java() {
+    String found =
+        System.getProperty("java.vm.name")
+            + " "
+            + Runtime.version()
+            + ", "
+            + System.getProperty("java.home");
+    return Runtime.version().feature() >= 17
+        ? Finding.ok("java", found)
+        : Finding.fail("java", found, "install Java 17 or newer: default-jre-headless");
+  }
+}

@@ -1,0 +1,42 @@
+package io.regionfs.doctor;
+
+import io.regionfs.posix.Capabilities;
+import io.regionfs.posix.LibC;
+import io.regionfs.verbs.device.Libraries;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The machine that is examined.
+ *
+ * @param root the directory that is taken for /; tests use their own
+ * @param uid the user who would mount
+ * @param mayMount whether this user can mount without fusermount
+ */
+public record ExaminedMachine(
+    Path root, int uid, boolean mayMount, Map<String, String> environment) {
+  public static ExaminedMachine ofThisProcess() {
+    return new ExaminedMachine(
+        Path.of("/"), LibC.INSTANCE.getuid(), Capabilities.allowMounting(), System.getenv());
+  }
+
+  Path path(String below) {
+    return root.resolve(below);
+  }
+
+  Libraries libraries() {
+    return new Libraries(root, environment);
+  }
+
+  Optional<Path> onPath(String program) {
+    return Stream.of(Objects.requireNonNullElse(environment.get("PATH"), "").split(":", -1))
+        .filter(directory -> directory.startsWith("/"))
+        .map(directory -> root.resolve(directory.substring(1)).resolve(program))
+        .filter(Files::isExecutable)
+        .findFirst();
+  }
+}

@@ -1,0 +1,49 @@
+package io.regionfs.doctor;
+
+import io.regionfs.admin.MissingFeature;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
+import io.regionfs.posix.KernelRelease;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Checks the kernel's release, and which features a mount of this user would lack. */
+record KernelChecks(ExaminedMachine machine) {
+  private static final String CHECK = "kernel";
+  private static final KernelRelease OLDEST = new KernelRelease(5, 10);
+
+  List<Finding> examine() {
+    HostFeatures features;
+    try {
+      features = HostFeatures.probe(machine.root(), machine.environment());
+    } catch (IllegalArgumentException e) {
+      return List.of(Finding.fail(CHECK, String.valueOf(e.getMessage()), "correct or unset it"));
+    }
+    List<Finding> findings = new ArrayList<>(List.of(release(features)));
+    for (HostFeature feature : features.missing()) {
+      if (feature != HostFeature.RESEND) { // RestartCheck reports it
+        MissingFeature missing = MissingFeature.of(feature, features);
+        findings.add(
+            Finding.warn(
+                "feature", "no " + missing.name() + ": " + missing.cost(), missing.cure()));
+      }
+    }
+    findings.add(new RestartCheck(machine, features).examine());
+    return findings;
+  }
+
+  private Finding release(HostFeatures features) {
+    KernelRelease release = KernelRelease.of(machine.root()).orElse(new KernelRelease(0, 0));
+    if (!release.isAtLeast(OLDEST.major(), OLDEST.minor())) {
+      return Finding.warn(
+          CHECK, "Linux " + release + " is not supported", "boot Linux " + OLDEST + " or later");
+    }
+    return Finding.ok(
+        CHECK,
+        "Linux "
+            + release
+            + (features.offered().equals(HostFeatures.ALL.offered())
+                ? ""
+                : "; 'regionfs status' of a mount also detects features that the vendor has backported"));
+  }
+}

@@ -1,0 +1,48 @@
+package io.regionfs.doctor;
+
+import io.regionfs.client.Addresses;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Checks the ports to listen at, and whether {@code scripts/cluster} can make hosts for trying
+ * RegionFS.
+ */
+record NetworkChecks(ExaminedMachine machine) {
+  List<Finding> examine() {
+    return List.of(ports(), namespaces());
+  }
+
+  private static Finding ports() {
+    int port = Addresses.DEFAULT_PORT;
+    String pair = port + " and " + (port + 1) + " on 127.0.0.1";
+    return Addresses.pairIsFree(InetAddress.getLoopbackAddress(), port)
+        ? Finding.ok("ports", pair + " are free")
+        : Finding.ok("ports", pair + " are in use: a mount will choose free ports");
+  }
+
+  private Finding namespaces() {
+    Path ip =
+        Stream.of("usr/sbin/ip", "sbin/ip", "usr/bin/ip", "bin/ip")
+            .map(machine::path)
+            .filter(path -> Files.exists(path, LinkOption.NOFOLLOW_LINKS))
+            .findFirst()
+            .orElse(null);
+    if (ip == null) {
+      return Finding.warn(
+          "namespaces",
+          "no ip program: scripts/cluster cannot make hosts (not needed to mount)",
+          "apt-get install iproute2");
+    }
+    return machine.uid() == 0
+        ? Finding.ok("namespaces", ip + ", root: scripts/cluster can make hosts")
+        : Finding.warn(
+            "namespaces",
+            "not root: scripts/cluster cannot make hosts (not needed to mount)",
+            "run scripts/cluster as root");
+  }
+}

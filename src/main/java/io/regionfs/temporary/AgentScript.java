@@ -1,0 +1,117 @@
+package io.regionfs.temporary;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Program;
+import io.regionfs.temporary.agent.ClusterPlan;
+import io.regionfs.temporary.agent.WorkDirectory;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The shell script that starts an agent, and the files of this program, which the script asks for
+ * on a host that has no jar of the same name and size.
+ */
+final class AgentScript {
+  private final List<Path> files = new ArrayList<>();
+  private final StringBuilder common = new StringBuilder();
+
+  /**
+   * @param stateDirectory the parent of the work directories
+   */
+  AgentScript(String stateDirectory) throws IOException {
+    Path launcher = launcher();
+    Path jar = Path.of(System.getProperty("java.class.path"));
+    common.append(variable("launcher", launcher)).append(variable("base", stateDirectory));
+    common
+        .append(variable("jar", jar.getFileName()))
+        .append(variable("jar_bytes", Files.size(jar)));
+    common.append(variable("machine", System.getProperty("os.arch").replace("amd64", "x86_64")));
+    common.append(variable("jar_time", Files.getLastModifiedTime(jar).to(TimeUnit.SECONDS)));
+    common.append("receive_program() {\n");
+    offer(launcher, "scripts/regionfs");
+    offer(jar, "lib/" + jar.getFileName());
+    common.append("}\nreceive_machine_code() {\n:\n");
+    offerBeside(jar, "native/libdisni.so", "native/librocksdbjni.so");
+    if (Files.isDirectory(jar.resolveSibling("runtime"))) {
+      String cache = jar.getFileName().toString().replaceFirst("\\.jar$", ".aot");
+      offerBeside(jar, "runtime", cache, cache + ".key");
+    }
+    common.append("}\n");
+    common.append(resource("start-agent.sh"));
+  }
+
+  private static String resource(String name) throws IOException {
+    try (InputStream text = Objects.requireNonNull(AgentScript.class.getResourceAsStream(name))) {
+      return new String(text.readAllBytes(), StandardCharsets.UTF_8);
+    }
+  }
+
+  /** The script that runs a command of RegionFS on a member, instead of an agent. */
+  static String ofCommand(ClusterPlan plan, String host, List<String> arguments)
+      throws IOException {
+    return variable("base", plan.access().stateDirectory())
+        + variable("name", WorkDirectory.name(plan.mountPoint(), host))
+        + variable("called", Program.called())
+        + variable("columns", System.getenv().getOrDefault("COLUMNS", ""))
+        + arguments.stream()
+            .map(AgentScript::quote)
+            .collect(Collectors.joining(" ", "set -- ", "\n"))
+        + resource("run-on-member.sh");
+  }
+
+  /** The script {@code regionfs} that has started this process. */
+  static Path launcher() {
+    String launcher = System.getProperty("regionfs.launcher");
+    if (launcher == null) {
+      throw new CommandException("this command needs its launcher: run 'regionfs', not 'java'");
+    }
+    return Path.of(launcher);
+  }
+
+  /** Offers those of the files and trees that exist. A runtime's only links repeat its licenses. */
+  private void offerBeside(Path jar, String... names) throws IOException {
+    for (String name : names) {
+      Path top = jar.resolveSibling(name);
+      if (Files.exists(top)) {
+        Path real = top.toRealPath();
+        try (Stream<Path> tree =
+            Files.find(real, Integer.MAX_VALUE, (path, attributes) -> attributes.isRegularFile())) {
+          for (Path file : tree.toList()) {
+            offer(file, Path.of("lib", name).resolve(real.relativize(file)).toString());
+          }
+        }
+      }
+    }
+  }
+
+  private void offer(Path file, String target) throws IOException {
+    common.append("receive " + files.size() + " " + Files.size(file) + " " + quote(target) + "\n");
+    files.add(file);
+  }
+
+  String text(String mountPoint, String host, String job) {
+    return variable("name", WorkDirectory.name(mountPoint, host)) + variable("job", job) + common;
+  }
+
+  Path file(int number) {
+    return files.get(number);
+  }
+
+  private static String variable(String name, Object value) {
+    return name + "=" + quote(value.toString()) + "\n";
+  }
+
+  /** Not {@code ShellWords}: dash does not know its form for control characters. */
+  private static String quote(String text) {
+    return "'" + text.replace("'", "'\\''") + "'";
+  }
+}

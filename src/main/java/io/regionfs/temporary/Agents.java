@@ -1,0 +1,250 @@
+package io.regionfs.temporary;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.model.Sizes;
+import io.regionfs.temporary.agent.AgentCall;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+
+/** The agents of a command. A step calls many of them at once, and waits. For one thread. */
+public final class Agents implements AutoCloseable {
+  public static final AgentCall.Empty NOTHING = new AgentCall.Empty();
+
+  /** Deadlines count these waits and not the clock, so a command may be suspended with Ctrl-Z. */
+  private static final long TICK_MILLIS = 200;
+
+  /** After one host has failed, others have this long to fail for a reason of their own. */
+  private static final Duration GRACE = Duration.ofSeconds(3);
+
+  private static final Duration GOODBYE = Duration.ofMinutes(2);
+
+  private final Launcher launcher;
+  private final AgentScript script;
+  private final String mountPoint;
+  private final Reporter reporter;
+  private final Map<String, AgentLink> links = new LinkedHashMap<>();
+
+  /** The replies of a step and the reasons of those hosts that have failed, in the hosts' order. */
+  public record Results<R>(Map<String, R> replies, Map<String, String> failures) {}
+
+  public Agents(Launcher launcher, String stateDirectory, String mountPoint, Reporter reporter)
+      throws IOException {
+    this.launcher = launcher;
+    this.script = new AgentScript(stateDirectory);
+    this.mountPoint = mountPoint;
+    this.reporter = reporter;
+  }
+
+  public Reporter reporter() {
+    return reporter;
+  }
+
+  /** Starts the agents of these hosts. */
+  public Results<AgentCall.Found> open(Collection<String> hosts)
+      throws IOException, InterruptedException {
+    Map<String, AgentCall.Open> requests = new HashMap<>();
+    for (String host : hosts) {
+      requests.put(
+          host, new AgentCall.Open(host, mountPoint, launcher.jobOf(host), launcher.usesSsh(host)));
+      links.put(
+          host,
+          new AgentLink(
+              launcher.shellOn(host),
+              script,
+              script.text(mountPoint, host, launcher.jobOf(host)),
+              exitCode -> launcher.cure(host, exitCode)));
+    }
+    return each(
+        "connecting", hosts, AgentCall.OPEN, host -> Objects.requireNonNull(requests.get(host)));
+  }
+
+  /** Reports at once each connection that breaks while the condition holds. */
+  public void reportBreaks(BooleanSupplier wanted) {
+    links.forEach(
+        (host, link) ->
+            link.whenBroken(
+                reason -> {
+                  if (wanted.getAsBoolean()) {
+                    reporter.say(
+                        host
+                            + " leaves, and tries to move its files to the other hosts: "
+                            + reason);
+                  }
+                }));
+  }
+
+  /** Waits for every host. */
+  public <Q, R> Results<R> each(
+      String step, Collection<String> hosts, AgentCall<Q, R> call, Function<String, Q> request)
+      throws InterruptedException {
+    return await(step, send(hosts, call, request), call.timeout(), call.timeout());
+  }
+
+  /**
+   * @throws CommandException soon after any host has failed
+   */
+  <Q, R> Map<String, R> all(
+      String step, Collection<String> hosts, AgentCall<Q, R> call, Function<String, Q> request)
+      throws InterruptedException {
+    Results<R> results = await(step, send(hosts, call, request), call.timeout(), GRACE);
+    check(results.failures);
+    return results.replies;
+  }
+
+  public <Q, R> R one(String step, String host, AgentCall<Q, R> call, Q request)
+      throws InterruptedException {
+    return Objects.requireNonNull(all(step, List.of(host), call, unused -> request).get(host));
+  }
+
+  /** Names the programs that use the mounts of these hosts. */
+  public void reportUsers(Collection<String> hosts) throws InterruptedException {
+    Map<String, String> users = new LinkedHashMap<>();
+    each("looking for programs", hosts, AgentCall.USERS, host -> NOTHING)
+        .replies()
+        .forEach((host, text) -> users.put(host, text.text()));
+    reporter.say(users);
+  }
+
+  /** Names all hosts that have failed. The last line is the exception. */
+  public void check(Map<String, String> failures) {
+    List<String> lines = Reporter.lines(failures);
+    if (!lines.isEmpty()) {
+      lines.subList(0, lines.size() - 1).forEach(reporter::say);
+      throw new CommandException(lines.get(lines.size() - 1));
+    }
+  }
+
+  private <Q, R> Map<String, CompletableFuture<R>> send(
+      Collection<String> hosts, AgentCall<Q, R> call, Function<String, Q> request) {
+    Map<String, CompletableFuture<R>> sent = new LinkedHashMap<>();
+    hosts.forEach(host -> sent.put(host, link(host).call(call, request.apply(host))));
+    return sent;
+  }
+
+  private AgentLink link(String host) {
+    return Objects.requireNonNull(links.get(host));
+  }
+
+  private long bytesOf(String host) {
+    return link(host).progress() + link(host).sentBytes();
+  }
+
+  /**
+   * @param timeout how long a host may make no progress
+   * @param grace how long to wait after the first failure
+   */
+  private <R> Results<R> await(
+      String step, Map<String, CompletableFuture<R>> sent, Duration timeout, Duration grace)
+      throws InterruptedException {
+    Semaphore answers = new Semaphore(0);
+    sent.replaceAll((host, reply) -> reply.whenComplete((value, failure) -> answers.release()));
+    long bytesBefore = sent.keySet().stream().mapToLong(this::bytesOf).sum();
+    Map<String, Silence> silences = new HashMap<>();
+    long sinceFailure = 0;
+    reporter.beginStep();
+    try {
+      for (List<String> waiting = waiting(sent);
+          !waiting.isEmpty() && sinceFailure < grace.toMillis();
+          waiting = waiting(sent)) {
+        long bytes = sent.keySet().stream().mapToLong(this::bytesOf).sum() - bytesBefore;
+        reporter.progress(
+            step
+                + (bytes > 0 ? ", " + Sizes.format(bytes) + " so far" : "")
+                + ": waiting for "
+                + Reporter.some(waiting));
+        if (!answers.tryAcquire(TICK_MILLIS, TimeUnit.MILLISECONDS)) {
+          for (String host : waiting) {
+            if (silences
+                .computeIfAbsent(host, key -> new Silence())
+                .exceeds(timeout, bytesOf(host))) {
+              Objects.requireNonNull(sent.get(host)).completeExceptionally(silent(step, timeout));
+            }
+          }
+          boolean failed =
+              sent.values().stream().anyMatch(CompletableFuture::isCompletedExceptionally);
+          sinceFailure += failed && grace.compareTo(timeout) < 0 ? TICK_MILLIS : 0;
+        }
+      }
+    } finally {
+      reporter.endStep();
+    }
+    return results(sent);
+  }
+
+  /** How long a host has made no progress. */
+  private static final class Silence {
+    private long bytes;
+    private long millis;
+
+    boolean exceeds(Duration timeout, long bytesNow) {
+      millis = bytesNow == bytes ? millis + TICK_MILLIS : 0;
+      bytes = bytesNow;
+      return millis >= timeout.toMillis();
+    }
+  }
+
+  private static CommandException silent(String step, Duration timeout) {
+    return new CommandException(
+        "no progress for %d s while %s: check that all hosts are up and reach each other"
+            .formatted(timeout.toSeconds(), step));
+  }
+
+  private static <R> List<String> waiting(Map<String, CompletableFuture<R>> sent) {
+    return sent.entrySet().stream()
+        .filter(entry -> !entry.getValue().isDone())
+        .map(Map.Entry::getKey)
+        .toList();
+  }
+
+  private static <R> Results<R> results(Map<String, CompletableFuture<R>> sent)
+      throws InterruptedException {
+    Results<R> results = new Results<>(new LinkedHashMap<>(), new LinkedHashMap<>());
+    for (Map.Entry<String, CompletableFuture<R>> entry : sent.entrySet()) {
+      try {
+        if (entry.getValue().isDone()) {
+          results.replies.put(entry.getKey(), entry.getValue().get());
+        }
+      } catch (ExecutionException e) {
+        Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+        results.failures.put(entry.getKey(), String.valueOf(cause.getMessage()));
+      }
+    }
+    return results;
+  }
+
+  @Override
+  public void close() {
+    release(List.copyOf(links.keySet()));
+  }
+
+  /** Waits until each of these agents has removed what it was not told to keep. */
+  public void release(List<String> hosts) {
+    Map<String, CompletableFuture<String>> goodbyes = new LinkedHashMap<>();
+    hosts.forEach(host -> goodbyes.put(host, link(host).hangUp()));
+    try {
+      Thread.interrupted(); // a signal asks for what follows
+      Results<String> results = await("finishing", goodbyes, GOODBYE, GOODBYE);
+      reporter.say(results.replies);
+      results.failures.keySet().forEach(host -> link(host).abort());
+      results.failures.replaceAll(
+          (host, reason) ->
+              "did not confirm that it has cleaned up; 'regionfs down' with --hosts removes what is left");
+      reporter.say(results.failures);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // the agents finish by themselves
+    }
+    hosts.forEach(links::remove);
+  }
+}

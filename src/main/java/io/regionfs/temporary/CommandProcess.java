@@ -1,0 +1,189 @@
+package io.regionfs.temporary;
+
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.MountUsers;
+import io.regionfs.posix.Processes;
+import io.regionfs.temporary.agent.AgentCall;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jline.utils.Signals;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The user's command of {@code run}. It has the terminal and the environment of the caller, and
+ * none of its processes outlives it. If {@code run} is killed, a shell notices the end of a pipe
+ * and ends the processes that it was last told of.
+ */
+public final class CommandProcess {
+  /** For children that are about to end, such as the gzip of a process substitution. */
+  private static final Duration LINGER = Duration.ofSeconds(2);
+
+  private static final long LOOK_MILLIS = 500;
+  private static final String WATCHDOG =
+      "trap '' USR1 USR2; while read -r line; do [ \"$line\" != done ] || exit; last=$line; done; exec \"$@\" $last";
+
+  /** The launcher changes these variables for Java, and passes the caller's under this prefix. */
+  private static final String CALLERS = "REGIONFS_CALLER_";
+
+  /** Batch systems warn with these. They are the same on all supported processors. */
+  private static final Map<String, Integer> FORWARDED = Map.of("USR1", 10, "USR2", 12);
+
+  private final Reporter reporter;
+  private final JobEnd jobEnd;
+  private final Duration grace;
+  private volatile @Nullable Process running;
+  private boolean wasSignalled;
+
+  /**
+   * From now on SIGUSR1 and SIGUSR2 are for the command, and do nothing while there is none.
+   *
+   * @param grace the command's time between a SIGTERM of this process and its SIGKILL
+   */
+  public CommandProcess(Reporter reporter, JobEnd jobEnd, Duration grace) {
+    this.jobEnd = jobEnd;
+    this.grace = grace;
+    this.reporter = reporter;
+    FORWARDED.forEach((name, number) -> Signals.register(name, () -> forward(number)));
+  }
+
+  /** Whether a signal to this process has ended the command. */
+  public boolean wasSignalled() {
+    return wasSignalled;
+  }
+
+  private void forward(int signal) {
+    jobEnd.onWarning();
+    Process process = running;
+    if (process != null && process.isAlive()) {
+      LibC.INSTANCE.kill((int) process.pid(), signal);
+    }
+  }
+
+  /**
+   * Runs the command. An interrupt ends it, and does not count for what follows.
+   *
+   * @param hosts of the agents, one of which may have this host's mount
+   * @return its exit code; 128 and the number, if a signal has ended it
+   */
+  public int run(
+      List<String> command, Map<String, String> variables, Agents agents, List<String> hosts)
+      throws IOException, InterruptedException {
+    Process shell = watchdog();
+    OutputStream watchdog = shell.getOutputStream();
+    try (CommandTree tree = new CommandTree()) {
+      var known =
+          new AgentCall.Watchdog(
+              shell.pid(), Processes.startOf(shell.pid()), jobEnd.mountTime().toMillis());
+      var unused = agents.each("starting the command", hosts, AgentCall.OUTLAST, host -> known);
+      Process process = tree.start(builder(command, variables));
+      running = process;
+      try {
+        do {
+          tell(watchdog, CommandTree.text(tree.roots()));
+        } while (!process.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS));
+        reportLeftovers(tree);
+      } catch (InterruptedException e) {
+        running = null; // a signal: the command ends now
+        wasSignalled = true;
+      }
+      try {
+        end(tree);
+      } catch (InterruptedException e) {
+        end(tree); // there is only one interrupt, and it asks for just this
+      }
+      tell(watchdog, "done");
+      return process.onExit().join().exitValue();
+    } finally {
+      dismiss(watchdog);
+    }
+  }
+
+  private void end(CommandTree tree) throws InterruptedException {
+    Supplier<List<ProcessHandle>> all = CommandTree.withDescendants(tree::roots);
+    Supplier<List<ProcessHandle>> awaited = () -> jobEnd.isCommandOverdue() ? List.of() : all.get();
+    List<ProcessHandle> spared = List.of();
+    // At the end of the job, Slurm has signalled all processes of its steps.
+    if (!jobEnd.hasBegun() || !Launcher.isInStep()) {
+      spared = CommandSteps.warn(all.get(), reporter::say);
+      all.get().stream().filter(Predicate.not(spared::contains)).forEach(ProcessHandle::destroy);
+      CommandTree.await(awaited, grace);
+    }
+    if (jobEnd.hasBegun()) {
+      CommandTree.await(awaited, jobEnd.mountTime());
+    }
+    if (all.get().isEmpty()) {
+      return;
+    }
+    reporter.say(
+        jobEnd.hasBegun()
+            ? "killing the command, because Slurm's KillWait is running out"
+            : "killing the command, which has not ended within %d s of SIGTERM: --grace gives it more time"
+                .formatted(grace.toSeconds()));
+    if (!spared.isEmpty()) {
+      spared.forEach(ProcessHandle::destroy); // srun kills its tasks, and waits for them
+      CommandTree.await(awaited, CommandTree.GRACE);
+    }
+    CommandTree.kill(all);
+  }
+
+  /** An agent waits for its end. Unless it was told "done", it ends the command first. */
+  private static void dismiss(OutputStream watchdog) {
+    try {
+      watchdog.close();
+    } catch (IOException e) {
+      return; // it has ended
+    }
+  }
+
+  private void reportLeftovers(CommandTree tree) throws InterruptedException {
+    List<MountUsers.User> left =
+        CommandTree.await(tree::roots, LINGER).stream()
+            .map(one -> new MountUsers.User(one.pid(), CommandTree.nameOf(one), false))
+            .toList();
+    if (!left.isEmpty()) {
+      reporter.say(
+          "ending what the command has left running: %s. A script waits for its children with 'wait'"
+              .formatted(MountUsers.text(left)));
+    }
+  }
+
+  private static ProcessBuilder builder(List<String> command, Map<String, String> variables) {
+    // The shell says why a command cannot be run, and has the usual exit codes for that.
+    List<String> words = new ArrayList<>(List.of("/bin/sh", "-c", "exec \"$@\"", "regionfs run"));
+    words.addAll(command);
+    ProcessBuilder builder = new ProcessBuilder(words).inheritIO();
+    Map<String, String> environment = builder.environment();
+    for (String name : List.of("LC_ALL", "LD_LIBRARY_PATH", "_JAVA_SR_SIGNUM")) {
+      String callers = environment.remove(CALLERS + name);
+      environment.compute(
+          name, (key, own) -> callers == null || callers.isEmpty() ? null : callers);
+    }
+    environment.putAll(variables);
+    return builder;
+  }
+
+  private static void tell(OutputStream watchdog, String line) {
+    try {
+      watchdog.write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+      watchdog.flush();
+    } catch (IOException e) {
+      return; // a watchdog that is missing is no reason to end the command
+    }
+  }
+
+  private static Process watchdog() throws IOException {
+    String launcher = AgentScript.launcher().toString();
+    return new ProcessBuilder("setsid", "/bin/sh", "-c", WATCHDOG, "sh", launcher, "agent", "--end")
+        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+        .redirectError(ProcessBuilder.Redirect.DISCARD)
+        .start();
+  }
+}

@@ -1,0 +1,117 @@
+package io.regionfs.temporary;
+
+import io.regionfs.client.Addresses;
+import io.regionfs.posix.ShellWords;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Starts {@code sh} on a host: by srun on the hosts of a Slurm job, directly on this host, and
+ * otherwise by ssh. The remote command is that one word, so the user's login shell does not matter.
+ *
+ * @param sshConfig null: the user's usual configuration
+ * @param leavesStep whether this host needs ssh too. Slurm ends all that a step has started itself
+ */
+public record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) {
+  /** Options of srun that are meant for the user's own steps, or describe the whole job. */
+  private static final Pattern NOT_INHERITED =
+      Pattern.compile(
+          "SLURM_(LABELIO|UNBUFFEREDIO|STD(IN|OUT|ERR)MODE|HOSTFILE|DISTRIBUTION|EXACT|EXCLUSIVE|HINT"
+              + "|NPROCS|NTASKS.*|GPUS?(_.*)?|(STEP_)?GRES.*|TRES_.*|.*_PER_(GPU|TASK)|THREADS.*|MEM_BIND.*"
+              + "|TIMELIMIT|BCAST|CONTAINER)|SRUN_(CPUS_PER_TASK|CONTAINER)");
+
+  /** A Slurm job. */
+  public record Job(String id, List<String> hosts) {
+    static final Job NONE = new Job("", List.of());
+
+    /** The job in which this process runs. */
+    static Job of(Map<String, String> environment) {
+      String id = environment.getOrDefault("SLURM_JOB_ID", "");
+      String hosts = environment.getOrDefault("SLURM_JOB_NODELIST", "");
+      return id.isEmpty() || hosts.isEmpty() ? NONE : new Job(id, HostList.parse(hosts));
+    }
+  }
+
+  /** The job with which the agent on this host ends; empty: none. */
+  String jobOf(String host) {
+    return job.hosts.contains(host) ? job.id : "";
+  }
+
+  /** Whether this process is part of a step of a Slurm job. */
+  static boolean isInStep() {
+    return System.getenv("SLURMD_NODENAME") != null;
+  }
+
+  public static boolean isThisHost(String host) throws IOException {
+    String own = Addresses.hostName();
+    return host.equals("localhost") || host.equals(own) || own.startsWith(host + ".");
+  }
+
+  boolean usesSsh(String host) throws IOException {
+    return jobOf(host).isEmpty() && (leavesStep || !isThisHost(host));
+  }
+
+  /** A session of its own keeps Ctrl-C from breaking the connection before the hosts are told. */
+  ProcessBuilder shellOn(String host) throws IOException {
+    List<String> words = new ArrayList<>(List.of("setsid"));
+    words.addAll(wayTo(host, false));
+    words.add("/bin/sh");
+    return builder(words);
+  }
+
+  /** Leaves stdin to the script. In Base64, no login shell can misread it. */
+  ProcessBuilder scriptOn(String host, String script, boolean terminal) throws IOException {
+    String encoded = Base64.getEncoder().encodeToString(script.getBytes(StandardCharsets.UTF_8));
+    String command = "eval \"$(echo " + encoded + " | base64 -d)\"";
+    List<String> words = new ArrayList<>(wayTo(host, terminal));
+    words.addAll(List.of("/bin/sh", "-c", usesSsh(host) ? "'" + command + "'" : command));
+    return builder(words);
+  }
+
+  private List<String> wayTo(String host, boolean terminal) throws IOException {
+    List<String> words = new ArrayList<>();
+    if (!jobOf(host).isEmpty()) {
+      // With --overlap the step takes no processors, memory or GPUs away from the job's other
+      // steps.
+      words.addAll(List.of("srun", "--overlap", "--whole", "--nodes=1", "--ntasks=1"));
+      words.addAll(List.of("--ntasks-per-node=1", "--cpu-bind=none", "--mpi=none", "--chdir=/"));
+      words.addAll(List.of("--export=ALL", "--job-name=regionfs", "--nodelist=" + host));
+      // A step inherits the job's request for GPUs, which a single host may not satisfy.
+      if (System.getenv().keySet().stream().anyMatch(name -> name.matches("SLURM_.*GPU.*"))) {
+        words.add("--gres=none");
+      }
+      words.addAll(terminal ? List.of("--pty") : List.of());
+    } else if (usesSsh(host)) {
+      words.addAll(ssh());
+      words.addAll(terminal ? List.of("-t", "-oLogLevel=ERROR") : List.of("-T"));
+      words.addAll(List.of("-x", "-oBatchMode=yes", "-oConnectTimeout=15"));
+      words.addAll(List.of("-oClearAllForwardings=yes", "-oRemoteCommand=none", "--", host));
+    }
+    return words;
+  }
+
+  private static ProcessBuilder builder(List<String> words) {
+    ProcessBuilder builder = new ProcessBuilder(words);
+    builder.environment().keySet().removeIf(NOT_INHERITED.asMatchPredicate());
+    return builder;
+  }
+
+  private List<String> ssh() {
+    return sshConfig == null ? List.of("ssh") : List.of("ssh", "-F", sshConfig);
+  }
+
+  /** What to do if a connection has ended with this exit code; empty: its message says so. */
+  String cure(String host, int exitCode) {
+    if (exitCode != 255 || !jobOf(host).isEmpty()) {
+      return "";
+    }
+    return "check that %s %s logs in without asking anything"
+        .formatted(ShellWords.command(ssh().toArray()), host);
+  }
+}

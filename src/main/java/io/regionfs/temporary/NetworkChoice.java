@@ -1,0 +1,130 @@
+package io.regionfs.temporary;
+
+import io.regionfs.temporary.agent.HostAddress;
+import io.regionfs.verbs.disni.FabricRequest.Wish;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * An address for each host, and the device. RDMA devices and the software device cannot talk to
+ * each other, so either all hosts use RDMA or none does.
+ */
+record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
+  private static final Comparator<HostAddress> BEST_FIRST =
+      Comparator.comparing((HostAddress one) -> !one.primary())
+          .thenComparing(one -> one.ip().contains(":"))
+          .thenComparingInt(one -> -one.megabits());
+  private static final Comparator<HostAddress> FASTEST_FIRST =
+      Comparator.comparingInt((HostAddress one) -> -one.megabits()).thenComparing(BEST_FIRST);
+
+  /**
+   * The choices to try, best first: RDMA before TCP; for each, the networks that all hosts are in
+   * and, for hosts with routers between them, each host's fastest address, fastest first; and then
+   * each host's primary address.
+   */
+  static List<NetworkChoice> candidates(Map<String, List<HostAddress>> hosts, Wish wish) {
+    Map<String, Long> owners =
+        hosts.values().stream()
+            .flatMap(list -> list.stream().map(HostAddress::ip).distinct())
+            .collect(Collectors.groupingBy(Function.identity(), Collectors.counting()));
+    // An address that several hosts have is a private bridge, such as Docker's.
+    Predicate<HostAddress> unique = one -> Objects.equals(owners.get(one.ip()), 1L);
+    List<NetworkChoice> all = new ArrayList<>();
+    if (wish != Wish.SOFT) {
+      all.addAll(candidates(hosts, unique.and(HostAddress::rdma), true));
+    }
+    if (wish != Wish.VERBS) {
+      all.addAll(candidates(hosts, unique, false));
+    }
+    return all.stream().distinct().toList();
+  }
+
+  private static List<NetworkChoice> candidates(
+      Map<String, List<HostAddress>> hosts, Predicate<HostAddress> usable, boolean rdma) {
+    List<NetworkChoice> all = new ArrayList<>();
+    for (HostAddress own : hosts.values().iterator().next().stream().sorted(BEST_FIRST).toList()) {
+      of(hosts, usable.and(one -> one.network().equals(own.network())), BEST_FIRST, rdma)
+          .ifPresent(all::add);
+    }
+    if (hosts.size() > 1) { // one host alone cannot tell a fast network from a private one
+      int known =
+          Stream.concat(all.stream(), of(hosts, usable, BEST_FIRST, rdma).stream())
+              .mapToInt(NetworkChoice::megabits)
+              .max()
+              .orElse(0);
+      of(hosts, usable, FASTEST_FIRST, rdma)
+          .filter(routed -> routed.megabits() > known)
+          .ifPresent(all::add);
+      of(hosts, usable, BEST_FIRST, rdma).ifPresent(all::add);
+      all.sort(Comparator.comparingInt(choice -> -choice.megabits()));
+    }
+    of(hosts, usable, BEST_FIRST, rdma).ifPresent(all::add);
+    return all;
+  }
+
+  private static Optional<NetworkChoice> of(
+      Map<String, List<HostAddress>> hosts,
+      Predicate<HostAddress> usable,
+      Comparator<HostAddress> order,
+      boolean rdma) {
+    Map<String, HostAddress> chosen = new LinkedHashMap<>();
+    hosts.forEach(
+        (host, all) ->
+            all.stream().filter(usable).min(order).ifPresent(one -> chosen.put(host, one)));
+    return chosen.size() == hosts.size()
+        ? Optional.of(new NetworkChoice(chosen, rdma))
+        : Optional.empty();
+  }
+
+  private int megabits() {
+    return addresses.values().stream().mapToInt(HostAddress::megabits).min().orElse(0);
+  }
+
+  String ipOf(String host) {
+    return Objects.requireNonNull(addresses.get(host)).ip();
+  }
+
+  /** Tells the user why this choice, the first that works, is taken. */
+  String reason() {
+    return "using %s%s: the fastest network on which %s"
+        .formatted(
+            networks(),
+            megabits() == 0 ? "" : " (" + megabits() + " Mbit/s)",
+            rdma ? "RDMA reads succeed" : "all hosts connect by TCP");
+  }
+
+  /** For display. */
+  String networks() {
+    return Reporter.some(addresses.values().stream().map(HostAddress::network).distinct().toList());
+  }
+
+  /**
+   * Whether an address is meant by the option {@code --network}.
+   *
+   * @param wanted the name of an interface, or IP/BITS
+   */
+  static boolean matches(String wanted, HostAddress address) {
+    String[] parts = wanted.split("/", -1);
+    if (parts.length != 2 || !parts[1].matches("\\d{1,3}") || !parts[0].matches("[\\d.]+|.*:.*")) {
+      return wanted.equals(address.interfaceName());
+    }
+    try {
+      int bits = Integer.parseInt(parts[1]);
+      return HostAddress.network(InetAddress.getByName(parts[0]), bits)
+          .equals(HostAddress.network(InetAddress.getByName(address.ip()), bits));
+    } catch (IOException e) {
+      return false; // not an address
+    }
+  }
+}

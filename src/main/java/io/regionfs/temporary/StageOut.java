@@ -1,0 +1,277 @@
+package io.regionfs.temporary;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.options.MountWords;
+import io.regionfs.model.Counts;
+import io.regionfs.posix.NativeText;
+import io.regionfs.temporary.agent.AgentCall;
+import io.regionfs.temporary.agent.ClusterPlan;
+import io.regionfs.temporary.agent.StagedInput;
+import io.regionfs.temporary.agent.TreeCopy;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The last copy of a cluster's files. It succeeds only if nothing is left to save: the mounts are
+ * frozen, no program has a file open for writing, and a second listing shows nothing new. It goes
+ * on after a failure, because the cluster may end before anybody can try again.
+ */
+public final class StageOut {
+  private static final int MOST_NAMED = 10;
+
+  private final Staging staging;
+  private final Agents agents;
+  private final String from;
+  private final StagedInput input;
+  private final boolean toSource;
+
+  /** Why the stage-out has failed, for the user. */
+  private final List<String> failures = new ArrayList<>();
+
+  private StageOut(Staging staging, ClusterPlan plan) throws InterruptedException {
+    String subdirectory = Objects.requireNonNullElse(plan.stageOutFrom(), "");
+    this.staging = staging;
+    this.agents = staging.agents();
+    this.from = Path.of(plan.mountPoint(), subdirectory).toString();
+    this.input = staging.storedInput(plan).below(subdirectory);
+    this.toSource = isSource(staging.outside(), input);
+  }
+
+  /**
+   * Returns when all is on the disk. The mounts stay frozen until their agents end.
+   *
+   * @param mounted the hosts with a mount
+   */
+  public static void run(Staging staging, ClusterPlan plan, List<String> mounted)
+      throws InterruptedException {
+    new StageOut(staging, plan).run(mounted);
+    if (plan.stageOutFrom() != null) {
+      staging
+          .agents()
+          .reporter()
+          .say("files outside of " + plan.stageOutFrom() + " are not staged out");
+    }
+  }
+
+  /**
+   * Programs on a host that has lost its mount write into the directory beneath. To be called when
+   * the cluster has ended, so that no mount hides such files.
+   *
+   * @param hosts those that have an agent
+   * @throws CommandException if any has such files
+   */
+  public static void checkMountPoints(Agents agents, ClusterPlan plan, Collection<String> hosts)
+      throws InterruptedException {
+    List<String> onceEmpty =
+        plan.members().stream()
+            .filter(member -> !MountWords.split(member.settings().options()).contains("nonempty"))
+            .map(ClusterPlan.Member::host)
+            .filter(hosts::contains)
+            .toList();
+    Map<String, String> strays = new LinkedHashMap<>();
+    agents
+        .each("looking for other files", onceEmpty, AgentCall.STRAYS, host -> Agents.NOTHING)
+        .replies()
+        .forEach((host, text) -> strays.put(host, text.text()));
+    agents.check(strays);
+  }
+
+  /** A source that was emptied meanwhile has none of the unchanged files any more. */
+  private static boolean isSource(Path target, StagedInput input) {
+    try (Stream<Path> entries = Files.list(target)) {
+      return !input.directory().isEmpty()
+          && Files.isSameFile(target, Path.of(input.directory()))
+          && entries.findAny().isPresent();
+    } catch (IOException e) {
+      return false; // the source is gone, or on another host
+    }
+  }
+
+  private void run(List<String> mounted) throws InterruptedException {
+    // Programs that still write are left undisturbed, and what they have written so far is saved.
+    checkWriters(mounted);
+    if (failures.isEmpty()) {
+      each("freezing the mounts", mounted, AgentCall.FREEZE, host -> Agents.NOTHING);
+      checkWriters(mounted);
+    }
+    try {
+      AgentCall.Tree tree = list();
+      copy(tree);
+      if (failures.isEmpty()) {
+        checkIsAsListed(tree);
+      }
+    } catch (CommandException e) {
+      failures.add("" + e.getMessage());
+    }
+    if (!failures.isEmpty()) {
+      failures.subList(0, failures.size() - 1).forEach(agents.reporter()::say);
+      throw new CommandException(failures.get(failures.size() - 1));
+    }
+  }
+
+  /** What cannot be listed does not keep the rest from being saved. */
+  private AgentCall.Tree list() throws InterruptedException {
+    AgentCall.Tree tree = staging.list(from, true);
+    if (!tree.failure().isEmpty()) {
+      failures.add(tree.failure());
+    }
+    return tree;
+  }
+
+  private void checkWriters(List<String> mounted) throws InterruptedException {
+    Map<String, String> writers = new LinkedHashMap<>();
+    each("looking for programs", mounted, AgentCall.WRITERS, host -> Agents.NOTHING)
+        .forEach((host, text) -> writers.put(host, text.text()));
+    failures.addAll(Reporter.lines(writers));
+  }
+
+  /** Programs without a mount, and the mounts of other commands, are not frozen. */
+  private void checkIsAsListed(AgentCall.Tree copied) throws InterruptedException {
+    AgentCall.Tree now = list();
+    Set<AgentCall.Item> files = new HashSet<>(copied.files());
+    Set<String> directories = new HashSet<>(copied.directories());
+    List<String> late =
+        Stream.concat(
+                now.files().stream()
+                    .filter(item -> !files.contains(item))
+                    .map(item -> item.names().get(0)),
+                now.directories().stream().filter(name -> !directories.contains(name)))
+            .toList();
+    if (!late.isEmpty()) {
+      failures.add(
+          "a program has made or changed %s during the stage-out: end it"
+              .formatted(Reporter.some(late.stream().map(name -> shown(from, name)).toList())));
+    }
+  }
+
+  private void copy(AgentCall.Tree tree) throws InterruptedException {
+    for (String cache : tree.caches()) {
+      agents.reporter().say(cache + " is a cache, and is left out: its origin has the files");
+    }
+    List<AgentCall.Item> files = select(tree.files(), false);
+    Set<String> changed =
+        select(TreeCopy.items(tree.directories()), true).stream()
+            .map(item -> item.names().get(0))
+            .collect(Collectors.toCollection(HashSet::new));
+    String first = staging.hosts().get(0);
+    AgentCall.Prepared prepared =
+        agents.one(
+            "making directories",
+            first,
+            AgentCall.PREPARE,
+            new AgentCall.Prepare("" + staging.outside(), needed(tree, files, changed)));
+    say(prepared.remarks());
+    prepared.failures().stream().limit(MOST_NAMED).forEach(failures::add);
+    changed.addAll(prepared.made());
+
+    String amount = Staging.amount(files, changed.size());
+    sayRemarks(each("copying " + amount, staging.hosts(), AgentCall.COPY, shares(files, false)));
+    AgentCall.Restore modes = new AgentCall.Restore("" + staging.outside(), prepared.unlocked());
+    each("copying directories", List.of(first), AgentCall.RESTORE, host -> modes);
+    // Last, for their times and for those that are read-only.
+    if (prepared.failures().isEmpty()) {
+      List<String> names = tree.directories().stream().filter(changed::contains).toList();
+      AgentCall.Copy request = request(TreeCopy.together(names), true);
+      sayRemarks(each("copying directories", List.of(first), AgentCall.COPY, host -> request));
+    }
+    if (failures.isEmpty()) {
+      staging.sayCopied(amount, from, "" + staging.outside());
+      sayUnchanged(tree.files().size() - files.size());
+    }
+  }
+
+  private void sayUnchanged(long count) {
+    if (count > 0) {
+      agents.reporter().say("left out " + Counts.files(count) + " that the job has not changed");
+    }
+  }
+
+  private List<AgentCall.Item> select(List<AgentCall.Item> items, boolean directories)
+      throws InterruptedException {
+    if (input.versions().isEmpty()) {
+      return items;
+    }
+    List<AgentCall.Item> selected = new ArrayList<>();
+    List<String> newer = new ArrayList<>();
+    Function<String, AgentCall.Copy> shares = shares(items, directories);
+    Map<String, AgentCall.Selected> replies =
+        each("looking for changes", staging.hosts(), AgentCall.SELECT, shares);
+    for (String host : staging.hosts()) {
+      AgentCall.Selected reply = replies.get(host);
+      if (reply != null) {
+        selected.addAll(reply.items());
+        newer.addAll(reply.newer());
+      }
+    }
+    say(
+        newer.stream()
+            .map(name -> shown("" + staging.outside(), name))
+            .map(name -> name + " stays: it is newer, and the job has not changed its own")
+            .toList());
+    return selected;
+  }
+
+  /** The changed directories, and the parents of all that is copied. Parents come first. */
+  private static List<String> needed(
+      AgentCall.Tree tree, List<AgentCall.Item> files, Set<String> changed) {
+    Set<String> needed = new HashSet<>(Set.of("."));
+    Stream.concat(
+            changed.stream(),
+            files.stream().flatMap(item -> item.names().stream()).map(TreeCopy::parent))
+        .forEach(
+            directory -> {
+              String name = directory;
+              while (needed.add(name)) {
+                name = TreeCopy.parent(name);
+              }
+            });
+    return tree.directories().stream().filter(needed::contains).toList();
+  }
+
+  private Function<String, AgentCall.Copy> shares(List<AgentCall.Item> items, boolean directories) {
+    List<List<AgentCall.Item>> shares = TreeCopy.shares(items, staging.hosts().size());
+    return host -> request(shares.get(staging.hosts().indexOf(host)), directories);
+  }
+
+  private AgentCall.Copy request(List<AgentCall.Item> items, boolean directories) {
+    AgentCall.Input known = new AgentCall.Input(input.versionsOf(items), toSource);
+    return new AgentCall.Copy(from, "" + staging.outside(), items, true, directories, known);
+  }
+
+  /** The replies of the hosts that have not failed. */
+  private <Q, R> Map<String, R> each(
+      String step, List<String> hosts, AgentCall<Q, R> call, Function<String, Q> request)
+      throws InterruptedException {
+    Agents.Results<R> results = agents.each(step, hosts, call, request);
+    failures.addAll(Reporter.lines(results.failures()));
+    return results.replies();
+  }
+
+  private void sayRemarks(Map<String, AgentCall.Copied> replies) {
+    staging.sayWarnings(replies);
+    say(replies.values().stream().flatMap(reply -> reply.remarks().stream()).toList());
+  }
+
+  private void say(List<String> remarks) {
+    remarks.stream().limit(MOST_NAMED).forEach(agents.reporter()::say);
+    if (remarks.size() > MOST_NAMED) {
+      agents.reporter().say("the same for " + Counts.files(remarks.size() - MOST_NAMED) + " more");
+    }
+  }
+
+  private static String shown(String directory, String name) {
+    return directory + NativeText.shown(name.substring(1));
+  }
+}

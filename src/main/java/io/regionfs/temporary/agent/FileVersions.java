@@ -1,0 +1,157 @@
+package io.regionfs.temporary.agent;
+
+import io.regionfs.archive.Checksum;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SystemCallException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Reads the versions of files below a directory. A digest covers the contents, the mode, the owner
+ * and the extended attributes. Times alone would not do, because a store into a mapping changes
+ * none. For one thread.
+ */
+final class FileVersions implements AutoCloseable {
+  private static final int BLOCK = 4096;
+  private static final int BUFFER = 1 << 20;
+  private static final byte[] ZEROS = new byte[BLOCK];
+
+  private final int top;
+  private final AtomicLong progress;
+  private final long buffer;
+  private final byte[] block = new byte[BLOCK];
+  private Checksum checksum = new Checksum();
+
+  FileVersions(String directory, AtomicLong progress) throws SystemCallException {
+    this.top = FilesAt.openDirectory(NativeText.of(directory));
+    this.progress = progress;
+    this.buffer = Memory.allocate(BUFFER);
+  }
+
+  /** Times beyond the range of RegionFS wrap around, which only makes them differ. */
+  static long modified(FileStat stat) {
+    Instant time = stat.modified();
+    return time.getEpochSecond() * 1_000_000_000L + time.getNano();
+  }
+
+  /** Empty if the file cannot be read. */
+  Optional<StagedInput.Version> of(String name) {
+    try {
+      FileStat stat = FilesAt.stat(top, name);
+      return Optional.of(new StagedInput.Version(modified(stat), digest(name, stat)));
+    } catch (SystemCallException e) {
+      return Optional.empty(); // it counts as changed, and its copy fails with the reason
+    }
+  }
+
+  /** The time of a directory does not count: it changes with the entries. */
+  boolean isUnchanged(String name, StagedInput.Version version) {
+    try {
+      FileStat stat = FilesAt.stat(top, name);
+      return (stat.isDirectory() || modified(stat) == version.modified())
+          && digest(name, stat) == version.digest();
+    } catch (SystemCallException e) {
+      return false; // its copy fails with the reason
+    }
+  }
+
+  private long digest(String name, FileStat stat) throws SystemCallException {
+    checksum = new Checksum();
+    progress.incrementAndGet();
+    add(stat.mode());
+    add(stat.uid());
+    add(stat.gid());
+    if (stat.type() == FileStat.SYMLINK) {
+      add(FilesAt.readLink(top, name).getBytes(StandardCharsets.ISO_8859_1));
+    } else {
+      addAttributes(name);
+    }
+    if (stat.isFile()) {
+      add(stat.size());
+      addContents(name, stat);
+    }
+    return checksum.value();
+  }
+
+  private void addAttributes(String name) throws SystemCallException {
+    for (String attribute : FilesAt.xattrNames(top, name).stream().sorted().toList()) {
+      byte[] value =
+          attribute.startsWith("user.regionfs.") ? null : FilesAt.xattr(top, name, attribute);
+      if (value != null) {
+        add(attribute.getBytes(StandardCharsets.ISO_8859_1));
+        add(value);
+      }
+    }
+  }
+
+  /** Blocks of zeros add nothing, so it does not matter which of them are holes. */
+  private void addContents(String name, FileStat stat) throws SystemCallException {
+    int file = FilesAt.open(top, name, LibC.O_RDONLY | FilesAt.O_NOFOLLOW, 0);
+    try {
+      for (long at = 0; at < stat.size(); at = nextData(file, at + BUFFER, stat.size())) {
+        int bytes = (int) Math.min(BUFFER, stat.size() - at);
+        read(file, at, bytes);
+        for (int offset = 0; offset < bytes; offset += BLOCK) {
+          int length = Math.min(BLOCK, bytes - offset);
+          Memory.get(buffer + offset, block, 0, length);
+          if (!Arrays.equals(block, 0, length, ZEROS, 0, length)) {
+            add(at + offset);
+            checksum.add(ByteBuffer.wrap(block, 0, length));
+          }
+        }
+        progress.addAndGet(bytes);
+      }
+    } finally {
+      LibC.INSTANCE.close(file);
+    }
+  }
+
+  /** The start of the first block with data from this position on, or the size. */
+  private static long nextData(int file, long from, long size) throws SystemCallException {
+    if (from >= size) {
+      return size;
+    }
+    long data = LibC.INSTANCE.lseek(file, from, LibC.SEEK_DATA);
+    if (data < 0 && LibC.errno() != FilesAt.ENXIO) {
+      throw FilesAt.failure();
+    }
+    return data < 0 ? size : data / BLOCK * BLOCK;
+  }
+
+  private void read(int file, long at, int bytes) throws SystemCallException {
+    for (long done = 0; done < bytes; ) {
+      long count = LibC.INSTANCE.pread(file, buffer + done, bytes - done, at + done);
+      if (count < 0) {
+        throw FilesAt.failure();
+      }
+      if (count == 0) {
+        add(done); // the file has shrunk, so its digest must differ
+        Memory.fill(buffer + done, bytes - done, (byte) 0);
+        return;
+      }
+      done += count;
+    }
+  }
+
+  private void add(long number) {
+    add(ByteBuffer.allocate(Long.BYTES).putLong(number).array());
+  }
+
+  private void add(byte[] bytes) {
+    checksum.add(ByteBuffer.wrap(bytes));
+  }
+
+  @Override
+  public void close() {
+    Memory.free(buffer);
+    LibC.INSTANCE.close(top);
+  }
+}

@@ -1,0 +1,73 @@
+package io.regionfs.temporary.agent;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.doctor.Doctor;
+import io.regionfs.doctor.Finding;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.ShellWords;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/** Checks a host as {@code doctor} does, before anything is started on any host. */
+final class HostExamination {
+  private HostExamination() {}
+
+  /**
+   * @param isMember whether a mount at the mount point is the cluster's own
+   * @throws CommandException with the causes and cures, if the host cannot mount
+   */
+  static AgentCall.Examined of(Path mountPoint, boolean isMember) throws IOException {
+    List<Finding> findings = Doctor.ofThisMachine().examine();
+    List<String> failures =
+        findings.stream()
+            .filter(finding -> finding.verdict() == Finding.Verdict.FAIL)
+            .map(HostExamination::text)
+            .toList();
+    if (!failures.isEmpty()) {
+      throw new CommandException(String.join("; ", failures));
+    }
+    if (!isMember) {
+      prepare(mountPoint);
+    }
+    return new AgentCall.Examined(
+        HostAddress.ofThisHost(),
+        findings.stream().filter(HostExamination::matters).map(HostExamination::text).toList());
+  }
+
+  /** A warning matters if files may be lost, or if an RDMA device stays unused. */
+  private static boolean matters(Finding finding) {
+    return finding.verdict() == Finding.Verdict.WARN
+        && finding.check().matches("logout|rdma.*|libdisni|memlock");
+  }
+
+  private static String text(Finding finding) {
+    return finding.found() + (finding.advice().isEmpty() ? "" : ": " + finding.advice());
+  }
+
+  /**
+   * The mount point stays afterwards. It may be in a shared home directory, where removing it would
+   * detach the mounts of other hosts.
+   */
+  private static void prepare(Path mountPoint) {
+    if (MountTable.now().isRegionFs(mountPoint)) {
+      throw new CommandException(
+          "%s is mounted already, by another command or under another host name: choose another directory, or run %s"
+              .formatted(mountPoint, ShellWords.command("regionfs", "umount", mountPoint)));
+    }
+    String cure = ": choose a directory that this user can write to";
+    try {
+      if (!Files.isDirectory(mountPoint)) {
+        Files.createDirectories(mountPoint);
+      }
+    } catch (IOException e) {
+      throw new CommandException(
+          "cannot make " + mountPoint + ": " + Directories.reason(e) + cure, e);
+    }
+    if (!Files.isWritable(mountPoint)) {
+      throw new CommandException("cannot mount on " + mountPoint + ": permission denied" + cure);
+    }
+  }
+}

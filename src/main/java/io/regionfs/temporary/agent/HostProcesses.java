@@ -1,0 +1,364 @@
+package io.regionfs.temporary.agent;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.MoveMessages;
+import io.regionfs.daemon.Launch;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.PublicSockets;
+import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.Processes;
+import io.regionfs.restart.MountRecords;
+import io.regionfs.restart.Watchdog;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+
+/**
+ * The node of a host and its metadata replica, if it has one. They are ordinary processes of {@code
+ * mount} and {@code meta}, and are found again by their state directories.
+ */
+final class HostProcesses {
+  private static final Duration END = Duration.ofSeconds(30);
+  private static final long POLL_MILLIS = 10;
+  private static final int LONGEST_NAME = 64;
+
+  private final WorkDirectory work;
+  private final String host;
+  private final boolean inJob;
+  private final Path mountPoint;
+  private final Agent.Commands commands;
+  private final RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
+
+  HostProcesses(WorkDirectory work, AgentCall.Open self, Agent.Commands commands) {
+    this.work = work;
+    this.host = self.host();
+    this.inJob = !self.job().isEmpty();
+    this.mountPoint = Directories.mountPoint(Path.of(self.mountPoint()), MountTable.now());
+    this.commands = commands;
+  }
+
+  Path mountPoint() {
+    return mountPoint;
+  }
+
+  boolean nodeRuns() {
+    return processOf(work.node()).isPresent();
+  }
+
+  boolean allRun() throws IOException {
+    return nodeRuns() && (!work.hasReplica() || replicaRuns());
+  }
+
+  boolean replicaRuns() {
+    return processOf(work.replica()).isPresent();
+  }
+
+  /** The lock file of a state directory names its last process, whose number may be reused. */
+  private static Optional<ProcessHandle> processOf(Path state) {
+    try {
+      long pid = Long.parseLong(Files.readString(state.resolve("lock")).strip());
+      byte[] words = Files.readAllBytes(Path.of("/proc/" + pid + "/cmdline"));
+      return new String(words, StandardCharsets.UTF_8).contains("\0" + state + "\0")
+          ? ProcessHandle.of(pid)
+          : Optional.empty();
+    } catch (IOException | NumberFormatException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Starts the host's replica, if it has one that does not run. */
+  void startReplica(ClusterPlan plan) throws IOException {
+    Optional<ClusterPlan.Replica> own = plan.replicaOn(host);
+    if (own.isPresent() && !replicaRuns()) {
+      work.noteBoot();
+      commands.start(
+          replicaCommand(plan, own.get()), Directories.makePrivate(work.replica()), inJob);
+    }
+  }
+
+  /** Ends a replica that is no voter, and deletes its state. */
+  void removeReplica() throws IOException, InterruptedException {
+    Optional<ProcessHandle> replica = processOf(work.replica());
+    replica.ifPresent(ProcessHandle::destroyForcibly);
+    if (!await(() -> replica.stream().allMatch(HostProcesses::hasEnded), END)) {
+      throw notEnded();
+    }
+    work.deleteReplica();
+  }
+
+  private static CommandException notEnded() {
+    return new CommandException(
+        "a killed process has not ended within " + END.toSeconds() + " s: see 'ps' and 'dmesg'");
+  }
+
+  /** Tells the node where the replicas are. Returns why that has failed, or an empty text. */
+  String tellNode(ClusterPlan plan) {
+    Optional<RunningMounts.Entry> node = entry().filter(RunningMounts.Entry::isRunning);
+    if (node.isEmpty()) {
+      return "its node has just ended";
+    }
+    List<String> voters =
+        plan.replicas().stream()
+            .filter(replica -> !replica.joining())
+            .map(ClusterPlan.Replica::listen)
+            .toList();
+    try {
+      var unused =
+          node.get().control().ask(ControlCommand.LEARN_REPLICAS, new HostMessages.Voters(voters));
+      return "";
+    } catch (CommandException e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+
+  /** Starts the node, unless it runs. */
+  AgentCall.Mounted mount(ClusterPlan plan) {
+    String remark = nodeRuns() ? "" : startNode(plan);
+    return new AgentCall.Mounted(entry().map(RunningMounts.Entry::lentBytes).orElse(0L), remark);
+  }
+
+  /** Nobody is there to empty the mount point for a requeued job. */
+  private String startNode(ClusterPlan plan) {
+    List<String> command = nodeCommand(plan);
+    List<String> remarks = new ArrayList<>();
+    String[] hidden = inJob && Slurm.restarts() > 0 ? mountPoint.toFile().list() : null;
+    if (hidden != null && hidden.length > 0) {
+      command.addAll(List.of("-o", "nonempty"));
+      remarks.add("the mount hides files such as " + mountPoint.resolve(hidden[0]));
+    }
+    remarks.add(commands.start(command, Directories.makePrivate(work.node()), inJob));
+    remarks.remove("");
+    return String.join("; ", remarks);
+  }
+
+  private List<String> replicaCommand(ClusterPlan plan, ClusterPlan.Replica own) {
+    String peers =
+        plan.replicas().stream()
+            .map(replica -> replica.id() + "=" + replica.listen())
+            .collect(Collectors.joining(","));
+    List<String> words =
+        new ArrayList<>(List.of("meta", "--id=" + own.id(), "--peers=" + peers, "--no-fsync"));
+    if (!plan.provisional()) {
+      words.add("--join"); // so it can never found another cluster
+    }
+    words.addAll(commonOptions(plan, own.listen(), work.replica()));
+    return words;
+  }
+
+  private List<String> nodeCommand(ClusterPlan plan) {
+    ClusterPlan.Member self = plan.member(host).orElseThrow();
+    List<String> words = new ArrayList<>(List.of("mount", mountPoint.toString()));
+    plan.replicas().forEach(replica -> words.add("--meta=" + replica.listen()));
+    words.addAll(commonOptions(plan, ClusterPlan.socket(self.ip(), self.port()), work.node()));
+    String name = ClusterPlan.nameOf(host);
+    if (name.length() <= LONGEST_NAME) {
+      words.add("--name=" + name);
+    }
+    if (self.settings().memory() != null) {
+      words.add("--memory=" + self.settings().memory());
+    }
+    words.add("--memory-dir=" + self.settings().memoryDirectory());
+    words.addAll(List.of("-o", "restart"));
+    self.settings().options().forEach(list -> words.addAll(List.of("-o", list)));
+    return words;
+  }
+
+  /** Does what {@code host forget} does. */
+  void forget(String other) {
+    HostMessages.Forget request = new HostMessages.Forget(ClusterPlan.nameOf(other));
+    try {
+      entry().ifPresent(node -> node.control().ask(ControlCommand.HOST_FORGET, request));
+    } catch (CommandException e) {
+      return; // it has never joined, or has to stay because of its files
+    }
+  }
+
+  List<String> alive(List<String> hosts) {
+    List<String> names =
+        entry().stream()
+            .flatMap(node -> node.control().ask(ControlCommand.HOSTS).hosts().stream())
+            .filter(HostMessages.Host::alive)
+            .map(HostMessages.Host::name)
+            .toList();
+    return hosts.stream().filter(other -> names.contains(ClusterPlan.nameOf(other))).toList();
+  }
+
+  void takeNoFiles() {
+    MoveMessages.Drain request = new MoveMessages.Drain(ClusterPlan.nameOf(host), true);
+    entry().ifPresent(node -> node.control().ask(ControlCommand.DRAIN, request));
+  }
+
+  /** An older node cannot be frozen. The stage-out then relies on its second listing. */
+  void freeze(boolean frozen) {
+    HostMessages.Freeze request = new HostMessages.Freeze(ProcessHandle.current().pid(), frozen);
+    try {
+      entry()
+          .filter(RunningMounts.Entry::isRunning)
+          .ifPresent(node -> node.control().ask(ControlCommand.FREEZE, request));
+    } catch (CommandException e) {
+      if (!String.valueOf(e.getMessage()).contains("knows no command")) {
+        throw e;
+      }
+    }
+  }
+
+  private List<String> commonOptions(ClusterPlan plan, String listen, Path state) {
+    List<String> words = new ArrayList<>(List.of("--state-dir", state.toString()));
+    words.add("--listen=" + listen);
+    words.add("--secret-file=" + work.secret());
+    words.add("--fabric=" + (plan.network().rdma() ? "verbs" : "soft"));
+    if (plan.network().encrypts()) {
+      words.add("--encrypt");
+    }
+    return words;
+  }
+
+  private Optional<RunningMounts.Entry> entry() {
+    return running.at(mountPoint).filter(entry -> entry.stateDirectory().equals(work.node()));
+  }
+
+  /**
+   * Kills the processes, unmounts, and frees the memory. Nothing of theirs is wanted any more, and
+   * an orderly end would wait for hosts that have ended already.
+   */
+  void remove(ClusterPlan plan) throws IOException, InterruptedException {
+    Path memory =
+        Path.of(plan.member(host).orElseThrow().settings().memoryDirectory())
+            .resolve(Directories.ofThisProcess().memory(work.node()).getFileName());
+    Optional<ProcessHandle> node = processOf(work.node());
+    if (inJob) {
+      killTasks(plan);
+    }
+    boolean ended = kill(memory);
+    if (node.isPresent() && Processes.ownUser() == 0) {
+      PublicSockets.removeOf(node.get().pid());
+    }
+
+    Optional<RunningMounts.Entry> entry = running.at(mountPoint);
+    boolean foreign = entry.isPresent() && entry().isEmpty() && entry.get().isRunning();
+    if (!foreign && Files.isDirectory(work.node())) {
+      unmount();
+      Files.deleteIfExists(running.watchdogNote(mountPoint));
+    }
+    if (entry.isPresent() && entry().isPresent()) {
+      running.remove(entry.get());
+    }
+
+    if (Files.isDirectory(memory) && !LentDirectory.remove(memory).isEmpty()) {
+      throw new CommandException(
+          memory + " has files that are in use or not RegionFS's: remove it");
+    }
+    if (!ended) {
+      throw notEnded();
+    }
+  }
+
+  /**
+   * Kills the tasks that the command of 'run' still has on this host. They would write into the
+   * bare mount point, and srun cannot kill them in a job that is ending.
+   */
+  private static void killTasks(ClusterPlan plan) {
+    List<String> marks = List.of(Agent.RUN_ID + "=" + plan.id(), "SLURM_JOB_ID=" + plan.job());
+    ProcessHandle.allProcesses()
+        .filter(process -> !process.equals(ProcessHandle.current()))
+        .filter(
+            process -> List.of(readOfOwn(process, "environ").split("\0", -1)).containsAll(marks))
+        .forEach(ProcessHandle::destroyForcibly);
+  }
+
+  /**
+   * The watchdog of a killed node may have started another one, which no file names yet. So
+   * processes are found by their command lines. A watchdog ends by itself when the records are
+   * gone.
+   *
+   * @return whether all have ended in time
+   */
+  private boolean kill(Path memory) throws IOException, InterruptedException {
+    Set<ProcessHandle> all = new HashSet<>(ProcessHandle.current().descendants().toList());
+    processOf(work.node()).ifPresent(all::add);
+    processOf(work.replica()).ifPresent(all::add);
+    MountRecords.discard(memory);
+    all.forEach(ProcessHandle::destroyForcibly);
+    String mark = "\0--state-dir\0" + work.node() + "\0";
+    long end = System.nanoTime() + END.toNanos();
+    // A process has no command line for a moment of exec(2), so one look is not enough.
+    for (int quiet = 0; quiet < 2; ) {
+      if (System.nanoTime() - end > 0) {
+        return false;
+      }
+      TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+      MountRecords.discard(memory); // a node that was starting may have made them again
+      for (ProcessHandle process : ProcessHandle.allProcesses().toList()) {
+        String words = readOfOwn(process, "cmdline");
+        if (words.contains(mark) && words.contains("\0" + Launch.IN_BACKGROUND + "\0")) {
+          all.add(process);
+          if (!words.contains("\0" + Watchdog.NAME + "\0")) {
+            process.destroyForcibly();
+          }
+        }
+      }
+      quiet = all.stream().allMatch(HostProcesses::hasEnded) ? quiet + 1 : 0;
+    }
+    return true;
+  }
+
+  /** Empty if the process has ended, or is another user's. */
+  private static String readOfOwn(ProcessHandle process, String file) {
+    Path directory = Path.of("/proc/" + process.pid());
+    try {
+      return Integer.valueOf(Processes.ownUser()).equals(Files.getAttribute(directory, "unix:uid"))
+          ? new String(Files.readAllBytes(directory.resolve(file)), StandardCharsets.UTF_8)
+          : "";
+    } catch (IOException e) {
+      return "";
+    }
+  }
+
+  private void unmount() throws IOException {
+    Optional<MountTable.Mount> mount = MountTable.now().at(mountPoint);
+    if (mount.isPresent() && Processes.ownUser() == 0) {
+      PublicSockets.removeStale(mount.get());
+    }
+    try {
+      if (MountTable.now().isRegionFs(mountPoint)) {
+        commands.detach(mountPoint);
+      }
+    } catch (CommandException e) {
+      if (MountTable.now().isRegionFs(mountPoint)) { // else another agent was faster
+        throw e;
+      }
+    }
+  }
+
+  /** The first thread of a process is a zombie while the others still hold its files. */
+  private static boolean hasEnded(ProcessHandle process) {
+    String[] threads = Path.of("/proc/" + process.pid() + "/task").toFile().list();
+    return threads == null || (threads.length <= 1 && Processes.startOf(process.pid()) == 0);
+  }
+
+  /** Returns whether the condition has come true in time. */
+  static boolean await(BooleanSupplier condition, Duration timeout) throws InterruptedException {
+    long end = System.nanoTime() + timeout.toNanos();
+    while (!condition.getAsBoolean()) {
+      if (System.nanoTime() - end > 0) {
+        return false;
+      }
+      TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+    }
+    return true;
+  }
+}

@@ -1,0 +1,327 @@
+package io.regionfs.temporary.agent;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.admin.CommandException;
+import io.regionfs.auth.SecretFile;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.Processes;
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A host's share in a cluster of {@code up}, while an agent has it. It decides what happens when
+ * the agent ends:
+ *
+ * <table>
+ *   <caption>The first row that applies decides</caption>
+ *   <tr><td>the agent has started no process<td>all stays
+ *   <tr><td>the agent is a step of a job that ends<td>all is removed
+ *   <tr><td>the host is new and was not kept<td>all is removed; in a running cluster after a drain
+ *   <tr><td>the agent is a step of a job<td>it stays as a guard, because Slurm ends a step's
+ *       processes with it
+ *   <tr><td>otherwise<td>all stays
+ * </table>
+ */
+final class HostShare {
+  private static final Duration LOCK_WAIT = Duration.ofSeconds(10);
+  private static final Duration DRAIN = Duration.ofSeconds(40);
+  private static final long GUARD_MILLIS = 200;
+  private static final String GUARD = "guard-";
+
+  private final WorkDirectory work;
+  private final AgentCall.Open self;
+  private final HostProcesses processes;
+  private final WorkLock lock;
+
+  @GuardedBy("this")
+  private boolean rollsBack;
+
+  @GuardedBy("this")
+  private boolean ends;
+
+  @GuardedBy("this")
+  private boolean frozen;
+
+  /** Whether processes are being started. */
+  private volatile boolean starts;
+
+  HostShare(WorkDirectory work, AgentCall.Open self, Agent.Commands commands) {
+    this.work = work;
+    this.self = self;
+    this.processes = new HostProcesses(work, self, commands);
+    this.lock = new WorkLock(work);
+  }
+
+  void unlock() throws IOException {
+    lock.close();
+  }
+
+  Path mountPoint() {
+    return processes.mountPoint();
+  }
+
+  /**
+   * Takes the directory until {@link #end}. Removes a cluster that should have ended, but whose
+   * agent was killed.
+   */
+  AgentCall.Found find() throws IOException, InterruptedException {
+    boolean locked = lock.tryLock(AgentCall.Found.LOCK_WAIT);
+    ClusterPlan plan = work.plan().orElse(null);
+    if (!locked) {
+      return new AgentCall.Found(plan, false, false, false, lock.refusal());
+    }
+    if (plan != null) {
+      boolean ofOtherJob =
+          !plan.job().isEmpty()
+              && (!plan.job().equals(self.job()) || work.precedes(Slurm.restarts()));
+      if (plan.provisional() || (ofOtherJob && guards().isEmpty())) {
+        remove();
+        plan = null;
+      }
+    }
+    return new AgentCall.Found(
+        plan, work.hasReplica(), processes.allRun(), MountTable.now().isRegionFs(mountPoint()), "");
+  }
+
+  AgentCall.Examined examine() throws IOException {
+    return HostExamination.of(mountPoint(), work.hasPlan());
+  }
+
+  synchronized String secret() throws IOException {
+    if (!work.hasPlan()) {
+      Files.deleteIfExists(work.secret());
+      SecretFile.create(work.secret());
+    }
+    return Files.readString(work.secret());
+  }
+
+  void join(AgentCall.Join request) throws IOException {
+    synchronized (this) {
+      checkNotEnding();
+      if (!work.hasPlan()) {
+        rollsBack = true;
+        Files.deleteIfExists(work.secret());
+        Files.createFile(
+            work.secret(),
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        Files.writeString(work.secret(), request.secret());
+        work.noteRestarts(Slurm.restarts());
+        work.store(request.plan());
+      }
+      if (!self.job().isEmpty() && !processes.allRun()) {
+        Files.writeString(guardFile(), "" + Processes.startOf(ProcessHandle.current().pid()));
+      }
+      starts = true;
+    }
+    try {
+      // A replica that has lost its state has lost its votes, and must not return.
+      if (request.plan().provisional() || work.hasReplica()) {
+        processes.startReplica(request.plan());
+      }
+    } finally {
+      starts = false;
+    }
+  }
+
+  String host() {
+    return self.host();
+  }
+
+  synchronized AgentCall.Adopted adopt(ClusterPlan plan) throws IOException, InterruptedException {
+    checkNotEnding();
+    work.store(plan);
+    String nodeFailure = processes.tellNode(plan);
+    if (plan.replicaOn(host()).isEmpty()) {
+      processes.removeReplica();
+    }
+    return new AgentCall.Adopted(work.hasReplica(), processes.replicaRuns(), nodeFailure);
+  }
+
+  /** {@link #end} waits for this, so the next agent finds no replica that is half started. */
+  synchronized void startJoiningReplica(ClusterPlan plan) throws IOException {
+    checkNotEnding();
+    processes.startReplica(plan);
+  }
+
+  AgentCall.Mounted mount(ClusterPlan plan) {
+    synchronized (this) {
+      checkNotEnding();
+      starts = true;
+    }
+    try {
+      return processes.mount(plan);
+    } finally {
+      starts = false;
+    }
+  }
+
+  @GuardedBy("this")
+  private void checkNotEnding() {
+    if (ends) {
+      throw new CommandException("its agent has got a signal, and is ending");
+    }
+  }
+
+  void forget(List<String> hosts) {
+    hosts.forEach(processes::forget);
+  }
+
+  List<String> alive(List<String> hosts) {
+    return processes.alive(hosts);
+  }
+
+  /** Has the mount refuse changes until {@link #end}. */
+  synchronized void freeze() {
+    checkNotEnding();
+    frozen = true;
+    processes.freeze(true);
+  }
+
+  void takeNoFiles() {
+    processes.takeNoFiles();
+  }
+
+  /** Without a step of the job, a host's share does not end with it. */
+  synchronized void keep(ClusterPlan plan) throws IOException {
+    checkNotEnding();
+    work.store(self.job().isEmpty() ? plan.withoutJob() : plan);
+    rollsBack = false;
+  }
+
+  /** Removes all, and waits for the guards, which end when they notice. */
+  void removeAndAwaitGuards() throws IOException, InterruptedException {
+    List<Long> guards = guards();
+    remove();
+    HostProcesses.await(
+        () -> guards.stream().allMatch(pid -> Processes.startOf(pid) == 0), LOCK_WAIT);
+  }
+
+  private synchronized void remove() throws IOException, InterruptedException {
+    Optional<ClusterPlan> plan = work.plan();
+    if (plan.isPresent()) {
+      processes.remove(plan.get());
+      work.clear();
+    }
+    rollsBack = false;
+  }
+
+  /** The other agents that stay for this cluster. */
+  private List<Long> guards() throws IOException {
+    List<Long> living = new ArrayList<>();
+    for (Path file : work.entries(GUARD + "*")) {
+      long pid = Long.parseLong(String.valueOf(file.getFileName()).substring(GUARD.length()));
+      try {
+        if (pid != ProcessHandle.current().pid()
+            && Files.readString(file).equals("" + Processes.startOf(pid))) {
+          living.add(pid);
+        }
+      } catch (NoSuchFileException e) {
+        return living; // the cluster is being removed
+      }
+    }
+    return living;
+  }
+
+  /** Does what the table says. A guard calls it again when it gets a signal. */
+  synchronized void end(boolean bySignal) throws IOException, InterruptedException {
+    boolean first = !ends;
+    ends = true;
+    boolean jobEnds = bySignal && isGuard();
+    try {
+      if (rollsBack && !jobEnds) {
+        drainIfJoined();
+      }
+      if (rollsBack || jobEnds) {
+        abortStart();
+        remove();
+      }
+      if ((jobEnds || (first && lock.tryLock())) && !work.hasPlan()) {
+        work.delete();
+      }
+      if (frozen && processes.nodeRuns()) {
+        frozen = false;
+        processes.freeze(false);
+      }
+    } finally {
+      lock.close();
+    }
+  }
+
+  /** Waits for {@link #end}, which removes the guard's file before it has removed all. */
+  private synchronized boolean isGuard() {
+    return Files.exists(guardFile());
+  }
+
+  private Path guardFile() {
+    return work.path().resolve(GUARD + ProcessHandle.current().pid());
+  }
+
+  /** A process that is about to be started must not escape the removal. */
+  private void abortStart() throws InterruptedException {
+    HostProcesses.await(
+        () -> {
+          boolean over = !starts;
+          ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly);
+          return over;
+        },
+        LOCK_WAIT);
+  }
+
+  /** Programs on other hosts may have put files on this host since it joined. */
+  @GuardedBy("this")
+  private void drainIfJoined() throws IOException, InterruptedException {
+    if (work.plan().map(ClusterPlan::provisional).orElse(true)) {
+      return;
+    }
+    HostProcesses.await(() -> !starts, LOCK_WAIT);
+    if (!starts && processes.nodeRuns() && !drain()) {
+      rollsBack = false;
+      throw new CommandException(
+          "it stays in the cluster, because files may be on it already: run 'up' with it again");
+    }
+  }
+
+  /** Whether {@link #end} would remove a mount while the cluster of {@code run} may go on. */
+  synchronized boolean wouldLeaveRun() throws IOException {
+    return self.overSsh()
+        && rollsBack
+        && !starts
+        && work.plan().map(ClusterPlan::provisional).orElse(false)
+        && processes.nodeRuns();
+  }
+
+  /** Moves this host's files to the others, and unmounts. Returns whether both were done. */
+  @CanIgnoreReturnValue
+  boolean drain() throws IOException, InterruptedException {
+    ProcessBuilder command =
+        new ProcessBuilder(
+                System.getProperty("regionfs.launcher"), "umount", "--drain", "" + mountPoint())
+            .redirectInput(new File("/dev/null"))
+            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+            .redirectError(ProcessBuilder.Redirect.DISCARD);
+    command.environment().put(Agent.FILES_ONLY, Agent.LEAVING);
+    Process drain = command.start();
+    try {
+      return drain.waitFor(DRAIN.toSeconds(), TimeUnit.SECONDS) && drain.exitValue() == 0;
+    } finally {
+      drain.destroyForcibly();
+    }
+  }
+
+  /** If this agent is a guard, waits until {@code down} has removed the cluster. */
+  void guard() throws InterruptedException {
+    while (isGuard()) {
+      TimeUnit.MILLISECONDS.sleep(GUARD_MILLIS);
+    }
+  }
+}

@@ -1,0 +1,142 @@
+package io.regionfs.temporary.agent;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.client.Addresses;
+import io.regionfs.threads.DaemonThreads;
+import io.regionfs.verbs.disni.FabricRequest;
+import io.regionfs.verbs.disni.FabricSelection;
+import io.regionfs.verbs.disni.Pinning;
+import io.regionfs.verbs.soft.SoftDeviceOptions;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds the ports of a host until its processes start. Other agents connect to them, so a firewall
+ * or a wrong network is found before anything runs.
+ */
+final class PortProbe {
+  private static final int MOST_PAIRS = 64;
+  private static final int BACKLOG = 256;
+  private static final int TIMEOUT_MILLIS = 5000;
+
+  private final List<ServerSocket> sockets = new ArrayList<>();
+  private final List<Thread> threads = new ArrayList<>();
+  private volatile @Nullable ReadProbe reads;
+
+  /** Gives up the ports of an earlier call. */
+  synchronized AgentCall.Ports listen(AgentCall.Listen request)
+      throws IOException, InterruptedException {
+    release();
+    InetAddress address = InetAddress.getByName(request.ip());
+    for (int pair = 0; pair < MOST_PAIRS; pair++) {
+      int port = Addresses.DEFAULT_PORT + 2 * pair;
+      if (Addresses.pairIsFree(address, port)) {
+        ServerSocket socket = new ServerSocket(port, BACKLOG, address);
+        sockets.add(socket);
+        threads.add(DaemonThreads.start(() -> answer(socket, request.token()), "port-probe"));
+        if (sockets.size() == 2) {
+          return new AgentCall.Ports(
+              sockets.get(0).getLocalPort(),
+              port,
+              request.rdma() ? lend(address, port + 1, request) : null);
+        }
+      }
+    }
+    throw new CommandException(
+        "no free ports at %s from %d on: choose another --network"
+            .formatted(request.ip(), Addresses.DEFAULT_PORT));
+  }
+
+  /** For a replica on a member. The node's ports are left out, because it may be restarting. */
+  static String freeAddress(ClusterPlan.Member member) throws IOException {
+    InetAddress address = InetAddress.getByName(member.ip());
+    for (int pair = 0; pair < MOST_PAIRS; pair++) {
+      int port = Addresses.DEFAULT_PORT + 2 * pair;
+      if (port != member.port() && Addresses.pairIsFree(address, port)) {
+        return ClusterPlan.socket(member.ip(), port);
+      }
+    }
+    throw new CommandException(
+        "no free ports at %s from %d on".formatted(member.ip(), Addresses.DEFAULT_PORT));
+  }
+
+  private AgentCall.LentToken lend(InetAddress address, int port, AgentCall.Listen request)
+      throws IOException {
+    FabricRequest verbs = new FabricRequest(FabricRequest.Wish.VERBS, null, Pinning.ALWAYS);
+    ReadProbe made =
+        new ReadProbe(
+            FabricSelection.choose(verbs, address, SoftDeviceOptions.defaults()), port, request);
+    reads = made;
+    return made.lent();
+  }
+
+  private static void answer(ServerSocket socket, String token) {
+    while (true) {
+      try (Socket peer = socket.accept()) {
+        peer.getOutputStream().write(token.getBytes(StandardCharsets.UTF_8));
+      } catch (IOException e) {
+        if (socket.isClosed()) { // other failures are reported by the peer
+          return;
+        }
+      }
+    }
+  }
+
+  /**
+   * @throws CommandException naming the first peer that does not answer
+   */
+  void reach(AgentCall.Reach request) throws InterruptedException {
+    connect(request);
+    ReadProbe probe = reads;
+    if (probe != null) {
+      probe.read(request.peers());
+    }
+  }
+
+  private static void connect(AgentCall.Reach request) {
+    byte[] token = request.token().getBytes(StandardCharsets.UTF_8);
+    for (AgentCall.Peer peer : request.peers()) {
+      try (Socket socket = new Socket()) {
+        socket.connect(new InetSocketAddress(peer.ip(), peer.port()), TIMEOUT_MILLIS);
+        socket.setSoTimeout(TIMEOUT_MILLIS);
+        if (!Arrays.equals(token, socket.getInputStream().readNBytes(token.length))) {
+          throw new IOException("another program answers");
+        }
+      } catch (IOException e) {
+        throw new CommandException(
+            "cannot reach %s at %s (%s): open the ports from %d on in the firewall, or choose another --network"
+                .formatted(
+                    peer.host(),
+                    ClusterPlan.socket(peer.ip(), peer.port()),
+                    e.getMessage(),
+                    Addresses.DEFAULT_PORT),
+            e);
+      }
+    }
+  }
+
+  /** A port is free only when the thread that accepts at it has noticed. */
+  synchronized void release() throws IOException, InterruptedException {
+    ReadProbe probe = reads;
+    reads = null;
+    if (probe != null) {
+      probe.close();
+    }
+    for (ServerSocket socket : sockets) {
+      socket.close();
+    }
+    for (Thread thread : threads) {
+      thread.join(TIMEOUT_MILLIS);
+    }
+    sockets.clear();
+    threads.clear();
+  }
+}

@@ -1,0 +1,183 @@
+package io.regionfs.temporary.agent;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.client.Addresses;
+import io.regionfs.threads.DaemonThreads;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Asks Slurm's own commands. */
+public final class Slurm {
+  /** Half of the time that Slurm usually leaves between SIGTERM and SIGKILL. */
+  private static final Duration PATIENCE = Duration.ofSeconds(15);
+
+  /** From 22.05 on, a step with --overlap shares memory and GPUs, and not only processors. */
+  private static final int OLDEST = 2205;
+
+  private static final Pattern VERSION = Pattern.compile("(\\d{2})\\.(\\d{2})\\.");
+
+  private static final Duration USUAL_KILL_WAIT = Duration.ofSeconds(30);
+  private static final Pattern KILL_WAIT = Pattern.compile("(?m)^KillWait += (\\d{1,9}) ");
+  private static final Pattern STEP =
+      Pattern.compile("(?m)^StepId=(\\S+) .* SrunHost:Pid=([^.:\\s]+)[^:\\s]*:(\\d{1,9})\\b");
+
+  private Slurm() {}
+
+  /** The job in which this process runs; empty: none. */
+  public static String ownJob() {
+    return System.getenv().getOrDefault("SLURM_JOB_ID", "");
+  }
+
+  /** How often this process's job has been requeued. The job keeps its number then. */
+  static int restarts() {
+    String count = System.getenv().getOrDefault("SLURM_RESTART_COUNT", "");
+    return count.matches("\\d{1,9}") ? Integer.parseInt(count) : 0;
+  }
+
+  /** The time between SIGTERM and SIGKILL at the end of a job. */
+  public static Duration killWait() throws InterruptedException {
+    return killWait(ask("scontrol", "show", "config").orElse(""));
+  }
+
+  static Duration killWait(String configuration) {
+    Matcher found = KILL_WAIT.matcher(configuration);
+    return found.find() ? Duration.ofSeconds(Long.parseLong(found.group(1))) : USUAL_KILL_WAIT;
+  }
+
+  /** The steps that were started on this host, by the process ids of their sruns. */
+  public static Map<Long, List<String>> stepsBySrun() throws InterruptedException {
+    // Outside a job, each srun makes its own.
+    String[] command = ("scontrol --oneliner show step " + ownJob()).strip().split(" ", -1);
+    try {
+      return stepsBySrun(ask(command).orElse(""), Addresses.hostName());
+    } catch (IOException e) {
+      return Map.of(); // as without an answer
+    }
+  }
+
+  static Map<Long, List<String>> stepsBySrun(String steps, String host) {
+    return STEP.matcher(steps)
+        .results()
+        .filter(step -> (host + ".").startsWith(step.group(2) + "."))
+        .collect(
+            Collectors.groupingBy(
+                step -> Long.valueOf(step.group(3)),
+                Collectors.mapping(step -> step.group(1), Collectors.toList())));
+  }
+
+  /** Sends SIGTERM to the tasks of these steps. Returns whether Slurm has accepted that. */
+  public static boolean warn(List<String> steps) throws InterruptedException {
+    return ask(Stream.concat(Stream.of("scancel", "--signal=TERM"), steps.stream())
+            .toArray(String[]::new))
+        .isPresent();
+  }
+
+  /**
+   * Requeues this process's job, unless it is ending: that would revive a cancelled job.
+   *
+   * @return whether it was requeued
+   * @throws CommandException if Slurm refuses or does not answer
+   */
+  public static boolean requeue() throws InterruptedException {
+    Optional<String> states = states(ownJob());
+    if (states.isPresent() && !goesOn(ownJob(), states.get())) {
+      return false;
+    }
+    // The number of an array's last job would requeue the whole array.
+    String task = System.getenv("SLURM_ARRAY_TASK_ID");
+    String id = task == null ? ownJob() : System.getenv("SLURM_ARRAY_JOB_ID") + "_" + task;
+    if (states.isEmpty() || ask("scontrol", "requeue", id).isEmpty()) {
+      throw new CommandException(
+          "Slurm has not requeued job " + id + ": submit it again, with sbatch --requeue");
+    }
+    return true;
+  }
+
+  /** The words that run a program which SIGTERM does not end. */
+  public static List<String> ignoringSigterm(List<String> command) {
+    List<String> words =
+        new ArrayList<>(List.of("/bin/sh", "-c", "trap '' TERM; exec \"$@\"", "sh"));
+    words.addAll(command);
+    return words;
+  }
+
+  /**
+   * Whether a SIGTERM is the end of the job, and not a warning. Without an answer it is not: the
+   * files are worth more than the memory that may be left behind.
+   */
+  public static boolean ends(String job) throws InterruptedException {
+    return states(job).map(states -> !goesOn(job, states)).orElse(false);
+  }
+
+  private static Optional<String> states(String job) throws InterruptedException {
+    return ask("squeue", "--noheader", "--states=all", "--jobs=" + job, "--format=%A %T");
+  }
+
+  /** The number of an array's last job lists the whole array. */
+  static boolean goesOn(String job, String states) {
+    return states
+        .lines()
+        .anyMatch(
+            line ->
+                line.strip()
+                    .matches(
+                        Pattern.quote(job) + " (RUNNING|SUSPENDED|STOPPED|SIGNALING|RESIZING)"));
+  }
+
+  /** A warning if this Slurm is too old; otherwise empty. */
+  public static Optional<String> versionWarning() throws InterruptedException {
+    return ask("srun", "--version").flatMap(Slurm::versionWarning);
+  }
+
+  static Optional<String> versionWarning(String version) {
+    Matcher found = VERSION.matcher(version);
+    return found.find() && Integer.parseInt(found.group(1) + found.group(2)) < OLDEST
+        ? Optional.of(
+            "%s is older than 22.05, so your own steps may wait for ever for the memory or the GPUs of the agents' steps: give --ssh"
+                .formatted(version.strip()))
+        : Optional.empty();
+  }
+
+  /** Empty if the command fails. */
+  private static Optional<String> ask(String... command) throws InterruptedException {
+    ProcessBuilder builder =
+        new ProcessBuilder(ignoringSigterm(List.of(command)))
+            .redirectInput(new File("/dev/null"))
+            .redirectError(ProcessBuilder.Redirect.DISCARD);
+    // These variables are filters.
+    builder.environment().keySet().removeIf(name -> name.matches("(SQUEUE|SCANCEL)_.*"));
+    try {
+      Process process = builder.start();
+      try {
+        // The output may exceed the pipe.
+        FutureTask<Optional<String>> answer =
+            new FutureTask<>(
+                () -> {
+                  String text =
+                      new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+                  return process.waitFor() == 0 ? Optional.of(text) : Optional.empty();
+                });
+        DaemonThreads.start(answer, "slurm");
+        return answer.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      } finally {
+        process.destroyForcibly();
+      }
+    } catch (IOException | ExecutionException | TimeoutException e) {
+      return Optional.empty();
+    }
+  }
+}

@@ -1,0 +1,52 @@
+package io.regionfs.temporary.agent;
+
+import io.regionfs.admin.Json;
+import io.regionfs.posix.NativeText;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * What a stage-in has put into the cluster. The stage-out compares with it to find what the job has
+ * changed. The hosts of the metadata replicas store it as JSON: components keep their names.
+ *
+ * @param directory the source, without symbolic links; empty: nothing was staged in
+ * @param versions by name, as in {@link TreeCopy}
+ */
+public record StagedInput(String directory, Map<String, Version> versions) {
+  public static final StagedInput NONE = new StagedInput("", Map.of());
+
+  /**
+   * A file right after the stage-in.
+   *
+   * @param modified in nanoseconds since 1970
+   * @param digest see {@link FileVersions}
+   */
+  public record Version(long modified, long digest) implements Json.Tuple {}
+
+  /** The part below a subdirectory, with names that are relative to it. */
+  public StagedInput below(String subdirectory) {
+    if (subdirectory.isEmpty() || directory.isEmpty()) {
+      return this;
+    }
+    String prefix = "./" + NativeText.of(subdirectory) + "/";
+    Map<String, Version> part = new HashMap<>();
+    versions.forEach(
+        (name, version) -> {
+          if (name.startsWith(prefix)) {
+            part.put("./" + name.substring(prefix.length()), version);
+          }
+        });
+    return new StagedInput(directory + "/" + subdirectory, part);
+  }
+
+  /** The versions of those of these items that were staged in. */
+  public Map<String, Version> versionsOf(List<AgentCall.Item> items) {
+    Map<String, Version> some = new HashMap<>();
+    items.stream()
+        .flatMap(item -> item.names().stream())
+        .filter(versions::containsKey)
+        .forEach(name -> some.put(name, versions.get(name)));
+    return some;
+  }
+}

@@ -1,0 +1,79 @@
+package io.regionfs.doctor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.doctor.Finding.Verdict;
+import io.regionfs.posix.HostFeatures;
+import io.regionfs.verbs.device.RdmaDevices;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class DoctorTest {
+  @TempDir private Path directory = Path.of("");
+
+  @Test
+  void anEmptyMachineLacksWhatAMountNeeds() {
+    List<Finding> findings =
+        doctorOf(new ExaminedMachine(directory, 1000, false, Map.of())).examine();
+    assertThat(findings)
+        .filteredOn(finding -> finding.verdict() == Verdict.FAIL)
+        .extracting(Finding::check)
+        .containsExactly("fuse device", "fuse library", "fusermount");
+    assertThat(findings)
+        .filteredOn(finding -> finding.verdict() == Verdict.FAIL)
+        .allSatisfy(finding -> assertThat(finding.advice()).isNotEmpty());
+  }
+
+  private List<Finding> onLinux(String release, String without) throws IOException {
+    Path settings = Files.createDirectories(directory.resolve("proc/sys/kernel"));
+    Files.writeString(settings.resolve("osrelease"), release);
+    return new KernelChecks(
+            new ExaminedMachine(directory, 1000, false, Map.of(HostFeatures.WITHOUT, without)))
+        .examine();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "5.15.0, '', expire-only, boot Linux 6.5 or later",
+    "6.8.0, '', passthrough, 'boot Linux 6.9 or later, and mount as root'",
+    "7.3.0, '', passthrough, mount as root",
+    "7.3.0, after-5.15, direct-mmap, unset REGIONFS_WITHOUT",
+    "4.18.0, '', not supported, boot Linux 5.10 or later",
+    "7.3.0, nonsense, nonsense, correct or unset it"
+  })
+  void whatIsMissingComesWithItsCure(String release, String without, String found, String cure)
+      throws IOException {
+    assertThat(onLinux(release, without))
+        .filteredOn(finding -> finding.found().contains(found))
+        .extracting(Finding::advice)
+        .containsExactly(cure);
+  }
+
+  /** As in a container without CAP_SYS_ADMIN. */
+  @Test
+  void userZeroThatMayNotMountIsToldSo() {
+    assertThat(doctorOf(new ExaminedMachine(directory, 0, false, Map.of())).examine())
+        .filteredOn(finding -> finding.check().equals("fusermount"))
+        .singleElement()
+        .satisfies(finding -> assertThat(finding.verdict()).isEqualTo(Verdict.FAIL))
+        .satisfies(finding -> assertThat(finding.advice()).contains("--cap-add SYS_ADMIN"));
+  }
+
+  /**
+   * Examines a directory that looks like the root of a machine. Its RDMA devices cannot be opened.
+   */
+  private static Doctor doctorOf(ExaminedMachine machine) {
+    RdmaChecks.Question refused =
+        (device, address) -> {
+          throw new IOException("not this host's, so it cannot be checked");
+        };
+    return new Doctor(new RdmaChecks(machine, new RdmaDevices(machine.root(), Map.of()), refused));
+  }
+}

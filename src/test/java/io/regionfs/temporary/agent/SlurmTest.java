@@ -1,0 +1,42 @@
+package io.regionfs.temporary.agent;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class SlurmTest {
+  @Test
+  void killWaitIsTheSitesOrTheUsualOne() {
+    assertThat(Slurm.killWait("KillOnBadExit = 0\nKillWait      = 120 sec\n")).hasSeconds(120);
+    assertThat(Slurm.killWait("")).hasSeconds(30);
+  }
+
+  @Test
+  void onlyTheSrunsOfThisHostHaveSteps() {
+    String steps =
+        """
+        StepId=7_2.batch Name=batch SrunHost:Pid=(null):0
+        StepId=7_2.0 Name=train SrunHost:Pid=gpu10:59
+        StepId=7_2.1 Name=train SrunHost:Pid=gpu10.example.org:60 TresPerStep=cpu:2
+        StepId=7_3.0 Name=train SrunHost:Pid=gpu1:59
+        """;
+    assertThat(Slurm.stepsBySrun(steps, "gpu10.example.org"))
+        .isEqualTo(Map.of(59L, List.of("7_2.0"), 60L, List.of("7_2.1")));
+  }
+
+  @Test
+  void onlyTheJobsOwnStateCountsInAnArray() {
+    assertThat(Slurm.goesOn("7", "8 COMPLETING\n7 RUNNING\n")).isTrue();
+    assertThat(Slurm.goesOn("7", "17 RUNNING\n7 COMPLETING\n")).isFalse();
+  }
+
+  @Test
+  void versionsWhoseStepsDoNotShareMemoryGetAWarning() {
+    assertThat(Slurm.versionWarning("slurm-wlm 21.08.5\n").orElseThrow())
+        .contains("22.05", "--ssh");
+    assertThat(Slurm.versionWarning("slurm-wlm 22.05.8\n")).isEmpty();
+    assertThat(Slurm.versionWarning("slurm 24.11.0\n")).isEmpty();
+  }
+}
