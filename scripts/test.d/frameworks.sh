@@ -13,7 +13,7 @@ test_frameworks() {
     micromamba create -y -q -p "$python" -c conda-forge python=3.12 pytorch-cpu 'lightning>=2.6' 'transformers>=5' accelerate tensorboard </dev/null
     touch "$python/complete"
   fi
-  compile_tests io/regionfs/cli/ClusterFixture
+  compile_tests io/regionfs/testing/cluster/ClusterFixture
   mapfile -t selectors < <(selected "${@:-FrameworksIT}")
   mapfile -t java < <(launcher "$reports" "-Dregionfs.frameworks=$python" -Dregionfs.test.patience=2)
   rm -rf -- "$reports"

@@ -11,7 +11,7 @@ test_package() {
   if [ ! -e "${tars[0]}" ] || [ -n "$(find "$top"/{src/main,pom.xml,scripts} -type f ! -name '*.pyc' -newer "${tars[0]}" -print -quit)" ]; then
     "$top/scripts/package"
   fi
-  compile_tests io/regionfs/cli/PackagedRuntimeIT
+  compile_tests io/regionfs/packaging/PackagedRuntimeIT
   rm -rf -- "$reports" "$unpacked"
   mkdir "$unpacked"
   tar -C "$unpacked" --strip-components=1 -xf "$top"/target/package/*.tar.gz

@@ -182,7 +182,7 @@ public final class Main implements Runnable {
     System.exit(execute(program, arguments));
   }
 
-  static int execute(CommandLine program, String... arguments) {
+  public static int execute(CommandLine program, String... arguments) {
     List<String> words = List.of(arguments);
     if (!words.contains(BackgroundProcess.OPTION)
         && !words.contains(Launch.WAITER)) { // the launching process has read them
@@ -202,7 +202,7 @@ public final class Main implements Runnable {
    * The program for these arguments. If they name a command, it has only that one: to prepare all
    * others would take longer than most commands do.
    */
-  static CommandLine commandLine(String[] arguments) {
+  public static CommandLine commandLine(String[] arguments) {
     if (arguments.length > 0) {
       for (Class<?> command : COMMANDS) {
         if (command.getAnnotation(Command.class).name().equals(arguments[0])

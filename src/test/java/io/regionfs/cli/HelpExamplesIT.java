@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.bucket.S3Server;
 import io.regionfs.posix.ShellWords;
+import io.regionfs.testing.cluster.FabricUnderTest;
+import io.regionfs.testing.cluster.Shell;
+import io.regionfs.testing.cluster.SshHosts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

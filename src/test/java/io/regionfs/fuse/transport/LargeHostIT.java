@@ -1,0 +1,76 @@
+package io.regionfs.fuse.transport;
+
+import io.regionfs.testing.cluster.ClusterFixture;
+import io.regionfs.testing.cluster.SharedCluster;
+import io.regionfs.testing.cluster.Shell;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * An ordinary user's node that counts 64 processors, and so has parallel receivers, calls and
+ * stores.
+ */
+class LargeHostIT extends SharedCluster {
+  private static final Path PROGRAMS = Shell.TOP.resolve("src/test/resources");
+
+  @Override
+  protected ClusterFixture start() throws Exception {
+    return ClusterFixture.asUser(
+        2, "after-6.8", "-o", "transport=spin", "--metrics-listen", "127.0.0.1:9470");
+  }
+
+  @BeforeAll
+  void enlarge() throws Exception {
+    cluster.restartBehind(2, "env", "REGIONFS_JAVA_OPTS=-XX:ActiveProcessorCount=64");
+  }
+
+  @Test
+  void manyReadersGetTheRightSamplesAndThenNeedNoRead(@TempDir Path origin) throws Exception {
+    cluster
+        .shell
+        .run(
+            "sh",
+            "-c",
+            "cd $0 && head -c 20M /dev/urandom | tee all | split -b 110000 && chmod -R a+rX .",
+            origin)
+        .succeeded();
+    cluster
+        .exec(1, Shell.REGIONFS, "cache", "add", origin, cluster.mnt(1).resolve("cached"))
+        .succeeded();
+    cluster.exec(1, "cp", "-r", origin, cluster.mnt(1).resolve("sealed")).succeeded();
+    cluster.exec(1, Shell.REGIONFS, "seal", cluster.mnt(1).resolve("sealed")).succeeded();
+    String program = Files.readString(PROGRAMS.resolve("page_cache.py"));
+    for (String copy : List.of("cached", "sealed")) {
+      cluster
+          .exec(
+              2,
+              "/usr/bin/python3",
+              "-c",
+              program,
+              "epochs",
+              origin,
+              cluster.mnt(2).resolve(copy),
+              cluster.pid(2))
+          .succeeded();
+    }
+  }
+
+  @Test
+  void storesIntoMappingsAreWrittenBackBeforeAnUnlock() throws Exception {
+    Files.createDirectory(cluster.mnt(1).resolve("mixed"));
+    cluster
+        .shell
+        .run(
+            "python3",
+            PROGRAMS.resolve("shared_mappings.py"),
+            "mixed_changes",
+            cluster.mnt(1),
+            cluster.mnt(2),
+            "mixed")
+        .succeeded();
+  }
+}

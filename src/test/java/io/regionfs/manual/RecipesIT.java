@@ -1,0 +1,87 @@
+package io.regionfs.manual;
+
+import static org.junit.jupiter.api.DynamicTest.dynamicTest;
+
+import io.regionfs.bucket.S3Server;
+import io.regionfs.testing.cluster.SharedCluster;
+import io.regionfs.testing.cluster.Shell;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The recipes of docs/recipes.md work as they are printed. */
+@Tag("full")
+class RecipesIT extends SharedCluster {
+  private static final List<String> HOSTS = List.of("alpha", "beta", "gamma");
+  private static final String ON_HOST = "# on ";
+
+  RecipesIT() {
+    super(HOSTS.size(), 1);
+  }
+
+  @TestFactory
+  Stream<DynamicTest> recipes(@TempDir Path root) throws IOException {
+    makeWhatRecipesAssume(root);
+    return ManualScript.of("docs/recipes.md").stream()
+        .map(recipe -> dynamicTest(recipe.heading(), () -> run(recipe, root)));
+  }
+
+  private static void makeWhatRecipesAssume(Path root) throws IOException {
+    Files.createDirectory(root.resolve("backup"));
+    Path train = Files.createDirectories(root.resolve("nfs/datasets/train"));
+    for (int i = 0; i < 10; i++) {
+      Files.writeString(train.resolve("sample-" + i), "sample " + i + "\n");
+    }
+    byte[] weights = new byte[4 << 20];
+    new Random(1).nextBytes(weights);
+    Path model = Files.createDirectories(root.resolve("nfs/models/llama"));
+    Files.write(model.resolve("model.safetensors"), weights);
+  }
+
+  private void run(ManualScript recipe, Path root) throws Exception {
+    Path directory = Files.createTempDirectory(root, "recipe");
+    Path project = Files.createDirectory(directory.resolve("project"));
+    Files.writeString(project.resolve("hello.c"), "int main(void) { return 0; }\n");
+    Files.writeString(project.resolve("Makefile"), "hello: hello.o\nclean:\n\trm -f hello *.o\n");
+    String prelude =
+        "host=1; regionfs() { '%s' exec $host -- '%s' \"$@\"; }"
+            .formatted(Shell.TOP.resolve("scripts/cluster"), Shell.REGIONFS);
+    if (recipe.lines().stream().anyMatch(line -> line.contains("s3://"))) {
+      prelude +=
+          "\n%s; start_s3 nsenter --net --target %d"
+              .formatted(S3Server.shellFunctions(), cluster.pid(1));
+    }
+    recipe.withLines(onThisCluster(recipe.lines(), root)).run(cluster.shell, directory, prelude);
+  }
+
+  /** Puts the names and paths of the test in place of the manual's. */
+  private List<String> onThisCluster(List<String> lines, Path root) {
+    List<String> result = new ArrayList<>();
+    int host = 1;
+    for (String line : lines) {
+      if (line.startsWith(ON_HOST)) {
+        host = HOSTS.indexOf(line.substring(ON_HOST.length())) + 1;
+        if (host == 0) {
+          throw new AssertionError("no such host: " + line);
+        }
+        result.add("host=" + host);
+        continue;
+      }
+      for (int i = 0; i < HOSTS.size(); i++) {
+        line = line.replaceAll("\\b" + HOSTS.get(i) + "\\b", "host-" + (i + 1));
+      }
+      result.add(
+          line.replaceAll("(?<![\\w/])/(nfs|backup)\\b", root + "/$1")
+              .replace("/mnt/regions", cluster.mnt(host).toString()));
+    }
+    return result;
+  }
+}

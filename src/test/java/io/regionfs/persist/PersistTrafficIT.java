@@ -1,0 +1,151 @@
+package io.regionfs.persist;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.testing.Polling;
+import io.regionfs.testing.Rounds;
+import io.regionfs.testing.cluster.ClusterFixture;
+import io.regionfs.testing.cluster.Shell;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Only new bytes move, and from their own hosts: in a user's mounts, without page caches. */
+@SuppressWarnings("try") // an interrupt while the hosts are removed ends the test
+@Tag("full")
+class PersistTrafficIT {
+  private static final int HOSTS = 4;
+  private static final long SHARD = 24 << 20;
+  private static final long FEW = HOSTS * SHARD / 20;
+
+  @Test
+  void shardsStayOnTheirHosts() throws Exception {
+    try (Job job = new Job(HOSTS)) {
+      for (int host = 1; host <= HOSTS; host++) {
+        job.on(host, "mkdir -p $D; head -c " + SHARD + " /dev/urandom >$D/shard-" + host);
+      }
+      job.startCopiers();
+      assertThat(job.crossing("$R persist $D $T")).as("persist").isLessThan(FEW);
+      job.on(1, "mv $D $D.first");
+      assertThat(job.crossing("$R load $T $D")).as("load").isLessThan(FEW);
+      job.assertLoaded();
+
+      job.killCopiers();
+      assertThat(job.crossing("echo line >$D/log; $R persist $D $T"))
+          .as("after a load")
+          .isLessThan(FEW);
+      job.on(1, "rm -r $D; $R load $T $D");
+      job.assertLoaded();
+
+      job.on(
+          2, "python3 -c 'import mmap; mmap.mmap(3, 0)[100000:100008] = bytes(8)' 3<>$D/shard-2");
+      job.awaitVersion("shard-2");
+      assertThat(job.crossing("$R persist $D $T"))
+          .as("a changed shard")
+          .isBetween(SHARD, SHARD + FEW);
+      assertThat(job.crossing("$R persist $D $T")).as("no change").isLessThan(FEW);
+
+      int files = Rounds.of(400, 5_000);
+      job.on(1, "mkdir $D/many; seq %d | split -l 1 -a 5 - $D/many/".formatted(files));
+      assertThat(job.on(1, "ulimit -n 256; $R persist $D $T; $R persist $D $T"))
+          .contains("is unchanged");
+
+      Path shared = Files.createDirectory(job.cluster.mnt(1).resolve("shared"));
+      Files.setAttribute(shared, "unix:mode", 01777);
+      job.on(
+          1,
+          "cd $D/../shared; echo x >own; $R persist . $T/2; $R load --overwrite $T/2 .; $R persist . $T/2");
+    }
+  }
+
+  private static final class Job implements AutoCloseable {
+    final ClusterFixture cluster;
+    private final List<Process> copiers = new ArrayList<>();
+
+    Job(int hosts) throws Exception {
+      cluster = ClusterFixture.asUser(hosts, "", "-o", "nocache");
+      Files.setAttribute(
+          Files.createDirectory(cluster.directory.resolve("target")), "unix:mode", 0777);
+    }
+
+    private Object[] command(String script) {
+      return new Object[] {
+        "sh",
+        "-ec",
+        "R=$0 T=$1 D=$REGIONFS_MOUNT/job; " + script,
+        Shell.REGIONFS,
+        cluster.directory.resolve("target")
+      };
+    }
+
+    @CanIgnoreReturnValue
+    String on(int host, String script) throws Exception {
+      return cluster.exec(host, command(script)).succeeded().out();
+    }
+
+    void awaitVersion(String name) {
+      Polling.await(
+          "a version",
+          () ->
+              ((byte[])
+                          Files.getAttribute(
+                              cluster.mnt(1).resolve("job/" + name), "user:regionfs.version"))
+                      .length
+                  > 0);
+    }
+
+    void startCopiers() throws IOException {
+      for (int host = 2; host <= HOSTS; host++) {
+        copiers.add(cluster.start(host, command("exec $R persist --assist $D $T >>$T/said")));
+      }
+      Path said = cluster.directory.resolve("target/said");
+      Polling.await(
+          "the copiers",
+          () -> Files.exists(said) && Files.readAllLines(said).size() == copiers.size());
+    }
+
+    void killCopiers() {
+      copiers.forEach(copier -> copier.destroyForcibly().onExit().join());
+    }
+
+    /** The bytes that all hosts receive while the first runs a script. */
+    long crossing(String script) throws Exception {
+      long before = received();
+      on(1, script);
+      return received() - before;
+    }
+
+    private long received() throws IOException {
+      long bytes = 0;
+      for (int host = 1; host <= HOSTS; host++) {
+        String devices = Files.readString(Path.of("/proc/" + cluster.pid(host) + "/net/dev"));
+        bytes += Long.parseLong(devices.replaceFirst("(?s).*eth0: *(\\d+).*", "$1"));
+      }
+      return bytes;
+    }
+
+    void assertLoaded() throws Exception {
+      for (int host = 1; host <= HOSTS; host++) {
+        assertThat(
+                on(
+                    host,
+                    "f=shard-"
+                        + host
+                        + "; cmp $D/$f $D.first/$f; getfattr --only-values -n user.regionfs.home $D/$f"))
+            .isEqualTo("host-" + host);
+      }
+      assertThat(on(1, "ls -A $D")).doesNotContain(".regionfs");
+    }
+
+    @Override
+    public void close() throws IOException, InterruptedException {
+      killCopiers();
+      cluster.close();
+    }
+  }
+}

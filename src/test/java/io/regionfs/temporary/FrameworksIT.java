@@ -1,0 +1,65 @@
+package io.regionfs.temporary;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.testing.cluster.Shell;
+import io.regionfs.testing.cluster.SshHosts;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+
+/**
+ * Real frameworks resume by their own logic under the manual's batch script. Each program of {@code
+ * frameworks/} gets a warning in step 4 and a requeue in step 8, and must repeat no step.
+ */
+@EnabledIfSystemProperty(
+    named = "regionfs.frameworks",
+    matches = ".+",
+    disabledReason = "scripts/test --frameworks runs it")
+@SuppressWarnings("try") // the fixture may be interrupted
+class FrameworksIT {
+  private static final String TRAIN =
+      """
+      export RANK=$SLURM_PROCID LOCAL_RANK=0 WORLD_SIZE=2 MASTER_ADDR=gpu01 MASTER_PORT=29500
+      export HF_HUB_OFFLINE=1 OMP_NUM_THREADS=1
+      exec '%s/bin/python' -B '%s/src/test/resources/frameworks/%s' "$REGIONFS_MOUNT/checkpoints"
+      """;
+
+  @Test
+  void trainer() throws Exception {
+    train("with_trainer.py", "scontrol requeue 1");
+  }
+
+  /** At SIGUSR1, Lightning saves and requeues the job itself. */
+  @Test
+  void lightning() throws Exception {
+    train("with_lightning.py", "scancel --signal=USR1 1");
+  }
+
+  @Test
+  void distributedCheckpoint() throws Exception {
+    train("with_dcp.py", "scontrol requeue 1");
+  }
+
+  private static void train(String program, String requeue) throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job =
+          new BatchJob(
+              hosts,
+              TRAIN.formatted(System.getProperty("regionfs.frameworks"), Shell.TOP, program));
+      job.submit();
+      job.awaitLog("rank 0 waits in step 4", "rank 1 waits in step 4");
+      job.run("scancel --batch --signal=TERM 1");
+      job.resume();
+      job.awaitLog("rank 0 waits in step 8", "rank 1 waits in step 8");
+      job.run(requeue);
+      job.resume();
+      job.awaitLog("rank 0 ends after step 10", "rank 1 ends after step 10");
+      job.awaitState("COMPLETED");
+      System.out.println(job.log());
+      assertThat(job.log().lines().filter(line -> line.startsWith("rank 1 starts after step ")))
+          .map(line -> line.replaceFirst(".* ", ""))
+          .containsExactly("0", "4", "8");
+      hosts.awaitNoTraces();
+    }
+  }
+}

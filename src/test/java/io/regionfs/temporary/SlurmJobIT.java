@@ -1,0 +1,129 @@
+package io.regionfs.temporary;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.testing.cluster.SshHosts;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** However Slurm ends the manual's batch job, its next run has what the tasks have saved. */
+@SuppressWarnings("try") // the fixture may be interrupted
+class SlurmJobIT {
+  /** Each task counts its checkpoints, and saves one at SIGTERM. With two it has finished. */
+  private static final String TRAIN =
+      """
+      shard=$REGIONFS_MOUNT/checkpoints/$SLURM_PROCID
+      step=$(cat "$shard" 2>/dev/null || echo 0)
+      save() {
+        trap '' TERM
+        echo saving; sleep 2; echo $((step + 1)) >"$shard"
+        while [ -e stubborn ]; do mkdir -p "$REGIONFS_MOUNT/logs"; sleep 0.1; done
+        exit 0
+      }
+      trap save TERM
+      echo "task $SLURM_PROCID has step $step"
+      while [ "$step" != 2 ]; do sleep 1 & wait; done
+      """;
+
+  private static void awaitStep(BatchJob job, int step) {
+    job.awaitLog("task 0 has step " + step, "task 1 has step " + step);
+  }
+
+  @Test
+  void aJobGoesOnAfterAWarningAndARequeueUntilItHasFinished() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job = new BatchJob(hosts, TRAIN);
+      job.submit();
+      awaitStep(job, 0);
+      job.run("scancel --batch --signal=TERM 1");
+      job.resume();
+      awaitStep(job, 1);
+      job.run("scontrol requeue 1");
+      job.resume();
+      awaitStep(job, 2);
+      job.awaitState("COMPLETED");
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void eachTimeLimitWarnsTasksBehindAScriptAndAPipe() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job = new BatchJob(hosts, TRAIN);
+      job.edit("srun ./train", "sh -c 'srun ./train | tee copy'");
+      job.submit();
+      for (int step = 0; step < 2; step++) {
+        awaitStep(job, step);
+        job.run("scontrol update JobId=1 TimeLimit=9");
+        job.resume();
+      }
+      awaitStep(job, 2);
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void theWarningOfAPreemptionRequeuesButACancelledJobStaysSo() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job = new BatchJob(hosts, TRAIN);
+      job.submit();
+      awaitStep(job, 0);
+      job.run("scancel --signal=TERM 1"); // only the steps, as a grace time begins
+      job.resume();
+      awaitStep(job, 1);
+      job.run("scancel 1");
+      job.awaitState("CANCELLED");
+      job.run("regionfs load saved loaded");
+      assertThat(job.run("cat loaded/0 loaded/1")).isEqualTo("2\n2");
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void tasksThatDoNotEndKeepTheirCheckpointsAndLeaveNothing() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job = new BatchJob(hosts, TRAIN);
+      job.edit("--grace 5m", "--grace 15s");
+      job.edit("--signal=B:TERM@600", "");
+      job.run("touch stubborn");
+      job.submit();
+      awaitStep(job, 0);
+      job.run("scancel --batch --signal=TERM 1");
+      job.resume();
+      awaitStep(job, 1);
+      job.run("scontrol update JobId=1 TimeLimit=1");
+      job.awaitState("TIMEOUT");
+      assertThat(job.log()).contains("--grace gives it more time");
+      hosts.awaitNoTraces();
+      assertThat(hosts.on("gpu02", "ls /tmp/scratch").succeeded().out()).isEmpty();
+      job.submit();
+      awaitStep(job, 2);
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void whatAKilledRunHasLeftDoesNotStopTheNext() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job = new BatchJob(hosts, TRAIN);
+      // A cluster of 'up' is kept, as that of 'run' is during its last pass.
+      job.edit(
+          "exec regionfs",
+          """
+          [ -n "$SLURM_RESTART_COUNT" ] || { regionfs up /tmp/scratch; echo waiting; sleep 600; }
+          exec regionfs""");
+      job.submit();
+      job.awaitLog("is up on 2 hosts", "waiting\n");
+      String killAgent = "guard=$(echo /tmp/regionfs-up-*/guard-*); kill -KILL ${guard##*-}";
+      hosts.on("gpu02", killAgent).succeeded();
+      job.run("scontrol requeue 1");
+      job.awaitState("PENDING");
+      hosts.on("gpu01", "touch /tmp/scratch/stray").succeeded();
+      job.resume();
+      awaitStep(job, 0);
+      assertThat(job.log()).contains("hides files such as /tmp/scratch/stray");
+    }
+  }
+}

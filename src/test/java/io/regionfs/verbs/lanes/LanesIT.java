@@ -1,0 +1,99 @@
+package io.regionfs.verbs.lanes;
+
+import static io.regionfs.testing.Polling.await;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.testing.cluster.ClusterFixture;
+import io.regionfs.testing.cluster.JsonFields;
+import io.regionfs.threads.DaemonThreads;
+import java.io.InputStream;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Real hosts with two links each. With RDMA, each link has a device of its own. */
+@SuppressWarnings("try") // closing may be interrupted
+@Tag("full")
+class LanesIT {
+  private static final int BLOCK = 1 << 20;
+  private static final int BLOCKS = 8;
+
+  private static byte[] block(int number) {
+    byte[] bytes = new byte[BLOCK];
+    new Random(number).nextBytes(bytes);
+    return bytes;
+  }
+
+  /** A figure of host 2's lanes, for each address of host 1. */
+  private static List<Long> lanes(ClusterFixture cluster, String figure) {
+    List<?> all =
+        (List<?>) Objects.requireNonNull(JsonFields.map(cluster.status(2), "fabric").get("lanes"));
+    return all.stream().map(one -> (Long) ((Map<?, ?>) one).get(figure)).toList();
+  }
+
+  @Test
+  void eitherLinkCanBeCutInTheMiddleOfAWrite() throws Exception {
+    try (ClusterFixture cluster = ClusterFixture.withLinks(2, 2, "--lanes=2")) {
+      for (int link = 2; link >= 1; link--) {
+        String name = "cut-" + link;
+        Files.write(cluster.mnt(1).resolve(name), block(0));
+        int last = writeAcrossCut(cluster, cluster.mnt(2).resolve(name), link);
+        for (int host = 1; host <= 2; host++) {
+          try (InputStream in = Files.newInputStream(cluster.mnt(host).resolve(name))) {
+            for (int i = 0; i < BLOCKS; i++) {
+              assertThat(Arrays.mismatch(in.readNBytes(BLOCK), block(last + i))).isEqualTo(-1);
+            }
+            assertThat(in.read()).isEqualTo(-1);
+          }
+        }
+        assertThat(lanes(cluster, "open").get(link - 1)).isZero();
+        Files.createDirectory(cluster.mnt(2).resolve(name + ".done"));
+        assertThat(cluster.mnt(1).resolve(name + ".done")).isDirectory();
+        cluster.cluster("heal", 2).succeeded();
+      }
+      assertThat(cluster.regionfs("status", cluster.mnt(2)).succeeded().out())
+          .contains("lanes:", " to 10.78.1.1:7471");
+    }
+  }
+
+  /** Writes the file again and again until after the cut. Returns the number of its first block. */
+  private static int writeAcrossCut(ClusterFixture cluster, Path file, int link) throws Exception {
+    AtomicBoolean isCut = new AtomicBoolean();
+    FutureTask<Integer> writer =
+        new FutureTask<>(
+            () -> {
+              try (RandomAccessFile out = new RandomAccessFile(file.toFile(), "rw")) {
+                for (int first = 0; ; first += BLOCKS) {
+                  boolean isLast = isCut.get();
+                  out.seek(0);
+                  for (int i = 0; i < BLOCKS; i++) {
+                    out.write(block(first + i));
+                  }
+                  if (isLast) {
+                    return first;
+                  }
+                }
+              }
+            });
+    DaemonThreads.start(writer, "writer");
+    try {
+      await("all lanes are open", () -> lanes(cluster, "open").equals(List.of(2L, 2L)));
+      long before = lanes(cluster, "bytes").get(link - 1);
+      await("the link carries bytes", () -> lanes(cluster, "bytes").get(link - 1) > before + BLOCK);
+      cluster.cluster("cut", 2, link).succeeded();
+    } finally {
+      isCut.set(true);
+    }
+    return writer.get(2, TimeUnit.MINUTES);
+  }
+}
