@@ -23,6 +23,8 @@ public record ControlCommand<Q, R>(
 
   public static final ControlCommand<Empty, NodeStatus> STATUS =
       new ControlCommand<>("status", Empty.class, NodeStatus.class, USUAL);
+  public static final ControlCommand<Empty, Platform> PLATFORM =
+      new ControlCommand<>("platform", Empty.class, Platform.class, USUAL);
   public static final ControlCommand<HostMessages.ActivityRequest, ActivityReply> ACTIVITY =
       new ControlCommand<>(
           "activity", HostMessages.ActivityRequest.class, ActivityReply.class, USUAL);

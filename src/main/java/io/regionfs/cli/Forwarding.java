@@ -36,7 +36,8 @@ final class Forwarding implements IExecutionStrategy {
           "move",
           "drain",
           "meta",
-          "balance");
+          "balance",
+          "bench");
 
   /** Their default is the host on which they run, which the user has not chosen. */
   private static final Set<String> FOR_ALL_HOSTS = Set.of("prefetch", "evict");

@@ -5,6 +5,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ControlServer;
 import io.regionfs.admin.Deployment;
 import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.Platform;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcDispatcher;
@@ -98,12 +99,8 @@ record NodeAdministration(
       PageData data = lifetimes.add("data of the page", new PageData(activity));
       lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName()));
     }
-    UserView view = view(activity);
-    lifetimes.add(
-        "control",
-        new ControlServer(
-            parts.entry().controlSocket(),
-            handlers(view, new StatusReport(parts, activity, service))));
+    UserView view = view(activity, new StatusReport(parts, activity, service));
+    lifetimes.add("control", new ControlServer(parts.entry().controlSocket(), handlers(view)));
     if (Processes.ownUser() == 0) {
       openToUsers(view, lifetimes);
     }
@@ -131,7 +128,7 @@ record NodeAdministration(
     return Stream.concat(view.handlers(user).stream(), caches.handlers().stream()).toList();
   }
 
-  private UserView view(ActivityReport activity) {
+  private UserView view(ActivityReport activity, StatusReport status) {
     Transports transports = parts.session().transports();
     RpcTransport calls = transports.calls();
     RegionReporter regions =
@@ -159,11 +156,13 @@ record NodeAdministration(
         cached,
         regions,
         quotas,
-        activity);
+        activity,
+        status);
   }
 
   /** The owner's commands use the same parts as the users' view, without its filters. */
-  private List<ControlServer.Handler<?, ?>> handlers(UserView view, StatusReport status) {
+  private List<ControlServer.Handler<?, ?>> handlers(UserView view) {
+    StatusReport status = view.status();
     TreeControl tree = view.tree();
     RegionReporter regions = view.regions();
     QuotaControl quotas = view.quotas();
@@ -182,6 +181,7 @@ record NodeAdministration(
     ReplicaControl cached = view.cached();
     return List.of(
         on(ControlCommand.STATUS, unused -> status.now()),
+        on(ControlCommand.PLATFORM, unused -> Platform.of(status.now())),
         on(ControlCommand.ACTIVITY, activity::now),
         on(
             ControlCommand.HISTORY,

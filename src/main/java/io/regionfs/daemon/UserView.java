@@ -7,6 +7,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ControlServer;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.Platform;
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.FsException;
@@ -27,7 +28,8 @@ record UserView(
     ReplicaControl cached,
     RegionReporter regions,
     QuotaControl quotas,
-    ActivityReport activity) {
+    ActivityReport activity,
+    StatusReport status) {
   private static final Logger LOG = LoggerFactory.getLogger(UserView.class);
 
   /** For one connection, which has one request. */
@@ -36,6 +38,7 @@ record UserView(
     return List.of(
         new ControlServer.Handler<>(
             ControlCommand.HOSTS, unused -> new HostMessages.Hosts(tree.hosts().hosts(), self)),
+        new ControlServer.Handler<>(ControlCommand.PLATFORM, unused -> Platform.of(status.now())),
         new ControlServer.Handler<>(
             ControlCommand.PREFETCH, new UserPrefetches(cached, paths)::prefetch),
         new ControlServer.Handler<>(ControlCommand.REGION, request -> describe(request, paths)),

@@ -2,21 +2,27 @@ package io.regionfs.cli.bench;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
+import io.regionfs.admin.Program;
+import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.cli.output.Reporters;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.model.Counts;
 import io.regionfs.model.UserInput;
+import io.regionfs.temporary.Reporter;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -34,14 +40,23 @@ import picocli.CommandLine.Spec;
           + " removes its files. The results include the effect of kernel caches.%n"
     },
     footer = {
-      "%nExample, to compare two filesystems:",
-      "  regionfs bench /mnt/regions",
-      "  regionfs bench /mnt/nfs"
+      "%nExamples:",
+      "  regionfs bench /mnt/regions            to compare two filesystems",
+      "  regionfs bench /mnt/nfs",
+      "  regionfs bench --cluster /mnt/regions  to check the network"
     })
 public final class BenchCommand implements Callable<Integer> {
   private static final int MOST_THREADS = 256;
 
   @Spec private @Nullable CommandSpec spec;
+
+  @Option(
+      names = "--cluster",
+      description =
+          "Instead, write and read a file in the memory of each other host of RegionFS, past the"
+              + " page cache, and verify it. The hosts share each step's time. The report names"
+              + " kernel, device and compiler, but no host or address.")
+  private boolean cluster;
 
   @Option(
       names = "--threads",
@@ -62,7 +77,7 @@ public final class BenchCommand implements Callable<Integer> {
   @Option(
       names = "--seconds",
       paramLabel = "N",
-      description = "The time limit for each of the eight steps. Default: ${DEFAULT-VALUE}.",
+      description = "The time limit for each step. Default: ${DEFAULT-VALUE}.",
       defaultValue = "7")
   private String time = "7";
 
@@ -77,32 +92,61 @@ public final class BenchCommand implements Callable<Integer> {
     if (threads < 1 || threads > MOST_THREADS) {
       throw WrongUsage.of(spec, "--threads needs a number from 1 to " + MOST_THREADS);
     }
-    int seconds = seconds();
-    List<DirectoryBenchmark.Result> results = new ArrayList<>();
+    Duration stepTime = Duration.ofSeconds(seconds());
+    CommandLine command = Objects.requireNonNull(spec).commandLine();
     try {
       long free = Files.getFileStore(directory).getUsableSpace();
-      long bytes = Math.min(bytes(free), free / 4 / threads);
-      try (DirectoryBenchmark benchmark =
-          DirectoryBenchmark.in(directory, threads, bytes, seconds)) {
-        for (DirectoryBenchmark.Step step : DirectoryBenchmark.Step.values()) {
-          DirectoryBenchmark.Result result = benchmark.run(step);
-          results.add(result);
-          if (!json) {
-            print(result, results.size() == 1);
-          }
-        }
+      var load =
+          new DirectoryBenchmark.Load(
+              threads, Math.min(bytes(free), free / 4 / threads), stepTime, false);
+      if (cluster) {
+        measureCluster(load, command);
+      } else {
+        measureDirectory(load, command.getOut());
       }
     } catch (IOException e) {
       throw new CommandException(directory + ": " + Directories.reason(e), e);
-    }
-    if (json && spec != null) {
-      PrintWriter out = spec.commandLine().getOut();
-      out.println(
-          Json.write(
-              Map.of("threads", threads, "steps", results.stream().map(this::describe).toList())));
-      out.flush();
+    } finally {
+      command.getOut().flush();
     }
     return ExitCodes.DONE;
+  }
+
+  @SuppressWarnings("try") // close may be interrupted
+  private void measureDirectory(DirectoryBenchmark.Load load, PrintWriter out)
+      throws IOException, InterruptedException {
+    List<DirectoryBenchmark.Figures> steps = new ArrayList<>();
+    try (DirectoryBenchmark benchmark = DirectoryBenchmark.in(directory, load)) {
+      for (DirectoryBenchmark.Step step : DirectoryBenchmark.Step.values()) {
+        DirectoryBenchmark.Result result = benchmark.run(step);
+        if (!json) {
+          print(result, steps.isEmpty(), out);
+        }
+        steps.add(result.figures());
+      }
+    }
+    if (json) {
+      out.println(Json.write(Map.of("threads", threads, "steps", steps)));
+    }
+  }
+
+  private void measureCluster(DirectoryBenchmark.Load load, CommandLine command)
+      throws InterruptedException {
+    Reporter progress = Reporters.of(command.getCommandSpec());
+    ClusterReport report =
+        new ClusterBenchmark(MountedPath.ofDirectory(directory), load, progress::say).run();
+    if (json) {
+      command.getOut().println(Json.write(report));
+    } else {
+      report.print(command.getOut());
+    }
+    if (report.failures() > 0) {
+      throw new CommandException(
+          "the check of "
+              + Counts.of(report.failures(), "host")
+              + " has failed: see "
+              + Program.command("status", directory));
+    }
   }
 
   private long bytes(long free) {
@@ -113,11 +157,7 @@ public final class BenchCommand implements Callable<Integer> {
     }
   }
 
-  private void print(DirectoryBenchmark.Result result, boolean first) {
-    if (spec == null) {
-      return;
-    }
-    PrintWriter out = spec.commandLine().getOut();
+  private static void print(DirectoryBenchmark.Result result, boolean first, PrintWriter out) {
     if (first) {
       out.printf("%-28s %14s %12s %12s%n", "", "", "median", "99 %");
     }
@@ -129,17 +169,6 @@ public final class BenchCommand implements Callable<Integer> {
         "%-28s %14s %9.0f µs %9.0f µs%n",
         result.step().text(), speed, result.medianMicros(), result.slowMicros());
     out.flush();
-  }
-
-  private Map<String, Object> describe(DirectoryBenchmark.Result result) {
-    Map<String, Object> one = new LinkedHashMap<>();
-    one.put("name", result.step().name().toLowerCase(Locale.ROOT));
-    one.put("operations", result.operations());
-    one.put("perSecond", result.perSecond());
-    one.put("bytesPerSecond", result.bytesPerSecond());
-    one.put("medianMicros", result.medianMicros());
-    one.put("percentile99Micros", result.slowMicros());
-    return one;
   }
 
   private int seconds() {

@@ -4,16 +4,14 @@ import io.regionfs.posix.TerminalText;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Random;
+import java.util.Locale;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -22,14 +20,19 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
 /** Measures the speed of a directory, in a subdirectory of its own that is removed at the end. */
-public final class DirectoryBenchmark implements AutoCloseable {
-  private static final int BLOCK = 1 << 20;
-  private static final int SMALL = 4096;
+@SuppressWarnings("try") // close may be interrupted
+final class DirectoryBenchmark implements AutoCloseable {
+  private static final Duration STOP_PATIENCE = Duration.ofSeconds(5);
 
-  private static final int SMALL_FILES = 20_000;
+  /**
+   * @param bytes the size of each thread's large file
+   * @param stepTime the longest time of each step
+   * @param direct whether the large files bypass the page cache
+   */
+  record Load(int threads, long bytes, Duration stepTime, boolean direct) {}
 
   /** What is measured, in this order. */
-  public enum Step {
+  enum Step {
     WRITE_LARGE("write a large file"),
     READ_LARGE("read it"),
     READ_RANDOM("read 4 KiB at random"),
@@ -55,8 +58,8 @@ public final class DirectoryBenchmark implements AutoCloseable {
 
     private long bytes() {
       return switch (this) {
-        case WRITE_LARGE, READ_LARGE -> BLOCK;
-        case READ_RANDOM, WRITE_RANDOM, CREATE_SMALL, READ_SMALL -> SMALL;
+        case WRITE_LARGE, READ_LARGE -> CheckedFile.BLOCK;
+        case READ_RANDOM, WRITE_RANDOM, CREATE_SMALL, READ_SMALL -> CheckedFile.PAGE;
         case STAT_SMALL, REMOVE_SMALL -> 0;
       };
     }
@@ -73,43 +76,72 @@ public final class DirectoryBenchmark implements AutoCloseable {
     double bytesPerSecond() {
       return perSecond * step.bytes();
     }
+
+    /** As {@code --json} has it. */
+    Figures figures() {
+      return new Figures(
+          step.name().toLowerCase(Locale.ROOT),
+          operations,
+          perSecond,
+          bytesPerSecond(),
+          medianMicros,
+          slowMicros);
+    }
   }
 
+  record Figures(
+      String name,
+      long operations,
+      double perSecond,
+      double bytesPerSecond,
+      double medianMicros,
+      double percentile99Micros) {}
+
   private final Path root;
-  private final List<Worker> workers = new ArrayList<>();
+  private final List<BenchWorker> workers = new ArrayList<>();
   private final ExecutorService threads;
   private final Thread cleaner = new Thread(this::removeAll, "bench-cleaner");
 
-  private DirectoryBenchmark(Path root, int count, long largeBytes, int seconds) {
+  private DirectoryBenchmark(Path root, Load load) {
     this.root = root;
-    this.threads = Executors.newFixedThreadPool(count, DaemonThreads.numbered("bench"));
-    for (int i = 0; i < count; i++) {
-      workers.add(new Worker(root.resolve("thread-" + i), largeBytes, seconds, i));
+    this.threads = Executors.newFixedThreadPool(load.threads, DaemonThreads.numbered("bench"));
+    for (int i = 0; i < load.threads; i++) {
+      workers.add(new BenchWorker(root.resolve("thread-" + i), load));
     }
   }
 
-  /**
-   * @param largeBytes the size of each thread's large file
-   * @param seconds the longest time of each step
-   */
-  static DirectoryBenchmark in(Path directory, int threads, long largeBytes, int seconds)
-      throws IOException {
-    if (largeBytes < BLOCK) {
+  static DirectoryBenchmark in(Path directory, Load load) throws IOException {
+    if (load.bytes < CheckedFile.BLOCK) {
       throw new IOException("there is too little free space");
     }
-    Path root = Files.createTempDirectory(directory, "regionfs-bench-");
-    DirectoryBenchmark made = new DirectoryBenchmark(root, threads, largeBytes, seconds);
+    DirectoryBenchmark made =
+        new DirectoryBenchmark(Files.createTempDirectory(directory, "regionfs-bench-"), load);
     Runtime.getRuntime().addShutdownHook(made.cleaner); // for who interrupts it
-    for (Worker worker : made.workers) {
-      Files.createDirectory(worker.directory);
-    }
     return made;
+  }
+
+  /** It is empty until the first step. */
+  Path root() {
+    return root;
+  }
+
+  List<Path> largeFiles() {
+    return workers.stream().map(BenchWorker::largeFile).toList();
+  }
+
+  /** Checks all bytes of the large files, and returns their number. */
+  long verify() throws IOException {
+    long bytes = 0;
+    for (BenchWorker worker : workers) {
+      bytes += worker.verify();
+    }
+    return bytes;
   }
 
   Result run(Step step) throws IOException, InterruptedException {
     CyclicBarrier start = new CyclicBarrier(workers.size());
     List<Future<long[]>> running = new ArrayList<>();
-    for (Worker worker : workers) {
+    for (BenchWorker worker : workers) {
       running.add(
           threads.submit(
               () -> {
@@ -137,142 +169,14 @@ public final class DirectoryBenchmark implements AutoCloseable {
         sorted[(int) (sorted.length * 0.99)] / 1e3);
   }
 
-  /** One operation, which is timed. */
-  @FunctionalInterface
-  private interface Operation {
-    void run(int number) throws IOException;
-  }
-
-  /** The work of one thread, in a directory of its own. */
-  private static final class Worker {
-    private final Path directory;
-    private final Path large;
-    private final int blocks;
-    private final long stepNanos;
-    private final Random random;
-    private final ByteBuffer block = ByteBuffer.allocateDirect(BLOCK);
-    private int written;
-    private int smallFiles;
-
-    Worker(Path directory, long largeBytes, int seconds, int number) {
-      this.stepNanos = TimeUnit.SECONDS.toNanos(seconds);
-      this.directory = directory;
-      this.large = directory.resolve("large");
-      this.blocks = (int) Math.min(Integer.MAX_VALUE, largeBytes / BLOCK);
-      this.random = new Random(number);
-      byte[] data = new byte[BLOCK];
-      random.nextBytes(data); // some filesystems compress
-      block.put(data);
-    }
-
-    long[] run(Step step) throws IOException {
-      switch (step) {
-        case WRITE_LARGE -> {
-          try (FileChannel file =
-              FileChannel.open(large, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-            long[] times = time(blocks, number -> write(file, BLOCK, (long) number * BLOCK));
-            written = times.length;
-            return times;
-          }
-        }
-        case READ_LARGE -> {
-          try (FileChannel file = FileChannel.open(large, StandardOpenOption.READ)) {
-            return time(written, number -> read(file, BLOCK, (long) number * BLOCK));
-          }
-        }
-        case READ_RANDOM -> {
-          try (FileChannel file = FileChannel.open(large, StandardOpenOption.READ)) {
-            return time(Integer.MAX_VALUE, number -> read(file, SMALL, anywhere()));
-          }
-        }
-        case WRITE_RANDOM -> {
-          try (FileChannel file = FileChannel.open(large, StandardOpenOption.WRITE)) {
-            return time(Integer.MAX_VALUE, number -> write(file, SMALL, anywhere()));
-          }
-        }
-        case CREATE_SMALL -> {
-          long[] times = time(SMALL_FILES, this::create);
-          smallFiles = times.length;
-          return times;
-        }
-        case READ_SMALL -> {
-          return time(
-              smallFiles,
-              number -> {
-                try (FileChannel file = FileChannel.open(small(number))) {
-                  read(file, SMALL, 0);
-                }
-              });
-        }
-        case STAT_SMALL -> {
-          return time(
-              smallFiles,
-              number -> {
-                if (Files.size(small(number)) != SMALL) {
-                  throw new IOException(small(number) + " has another size than was written");
-                }
-              });
-        }
-        default -> {
-          long[] times = time(smallFiles, number -> Files.delete(small(number)));
-          smallFiles = 0;
-          return times;
-        }
-      }
-    }
-
-    private Path small(int number) {
-      return directory.resolve("small-" + number);
-    }
-
-    private void create(int number) throws IOException {
-      try (FileChannel file =
-          FileChannel.open(
-              small(number), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-        write(file, SMALL, 0);
-      }
-    }
-
-    private long anywhere() {
-      return random.nextLong((long) written * (BLOCK / SMALL)) * SMALL;
-    }
-
-    private void write(FileChannel file, int length, long offset) throws IOException {
-      block.clear().limit(length);
-      while (block.hasRemaining()) {
-        file.write(block, offset + block.position());
-      }
-    }
-
-    private void read(FileChannel file, int length, long offset) throws IOException {
-      block.clear().limit(length);
-      while (block.hasRemaining()) {
-        if (file.read(block, offset + block.position()) < 0) {
-          throw new IOException("a file has become shorter");
-        }
-      }
-    }
-
-    /** The nanoseconds of each operation, until there are enough or the time is over. */
-    private long[] time(int most, Operation operation) throws IOException {
-      long[] times = new long[1024];
-      long start = System.nanoTime();
-      long before = start;
-      int done = 0;
-      while (done < most && (done == 0 || before - start < stepNanos)) {
-        operation.run(done);
-        long now = System.nanoTime();
-        if (done == times.length) {
-          times = Arrays.copyOf(times, 2 * done);
-        }
-        times[done++] = now - before;
-        before = now;
-      }
-      return Arrays.copyOf(times, done);
-    }
-  }
-
   private void removeAll() {
+    threads.shutdownNow();
+    try {
+      boolean unused = threads.awaitTermination(STOP_PATIENCE.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+
     try (var files = Files.walk(root)) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
         Files.deleteIfExists(file);
@@ -285,9 +189,13 @@ public final class DirectoryBenchmark implements AutoCloseable {
   }
 
   @Override
-  public void close() {
-    threads.shutdownNow();
+  public void close() throws InterruptedException {
+    try {
+      Runtime.getRuntime().removeShutdownHook(cleaner);
+    } catch (IllegalStateException signalled) {
+      // The cleaner has stopped the workers, which is no failure to report. The JVM ends after it.
+      Thread.currentThread().join();
+    }
     removeAll();
-    Runtime.getRuntime().removeShutdownHook(cleaner);
   }
 }

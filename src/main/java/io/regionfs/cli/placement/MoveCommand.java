@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
     description = {
       "Move files to another host's memory.",
       "%nPaths stay the same, and programs can use the files during the move. A file"
-          + " stays if a program on its home host has it open. Of a file with several parts,"
+          + " stays if a program on its home host has it open with passthrough. Of a file with several parts,"
           + " only the first part moves.%n"
     },
     footer = {"%nExample:", "  regionfs move --to beta /mnt/regions/run-7"})

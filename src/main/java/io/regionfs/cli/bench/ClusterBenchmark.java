@@ -1,0 +1,139 @@
+package io.regionfs.cli.bench;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.HostMessages.Host;
+import io.regionfs.admin.Platform;
+import io.regionfs.admin.Program;
+import io.regionfs.cli.bench.DirectoryBenchmark.Load;
+import io.regionfs.cli.bench.DirectoryBenchmark.Step;
+import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.meta.Metadata;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.NativeText;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Measures and verifies the transfers between this host and each other one, in turn. */
+final class ClusterBenchmark {
+  private static final List<Step> STEPS =
+      List.of(Step.WRITE_LARGE, Step.READ_LARGE, Step.READ_RANDOM, Step.WRITE_RANDOM);
+  private static final Duration SHORTEST_STEP = Duration.ofMillis(250);
+
+  private final MountedPath directory;
+  private final Load load;
+  private final Consumer<String> progress;
+
+  /**
+   * @param load whose time for a step is shared among the hosts
+   */
+  ClusterBenchmark(MountedPath directory, Load load, Consumer<String> progress) {
+    this.directory = directory;
+    this.load = load;
+    this.progress = progress;
+  }
+
+  ClusterReport run() throws InterruptedException {
+    var node = directory.node().control();
+    Platform platform = node.ask(ControlCommand.PLATFORM);
+    HostMessages.Hosts cluster = node.ask(ControlCommand.HOSTS);
+    String self =
+        Objects.requireNonNullElseGet(
+            cluster.self(), () -> node.ask(ControlCommand.STATUS).node().name());
+    List<Host> others =
+        cluster.hosts().stream()
+            .filter(host -> !host.program() && !host.name().equals(self))
+            .toList();
+    long usable = others.stream().filter(host -> obstacle(host) == null).count();
+    if (usable == 0) {
+      throw new CommandException(
+          "no other host can take a file: see "
+              + Program.command("host", "list", directory.node().mountPoint()));
+    }
+    Duration stepTime = Collections.max(List.of(SHORTEST_STEP, load.stepTime().dividedBy(usable)));
+    List<ClusterReport.Peer> peers = new ArrayList<>();
+    for (Host host : others) {
+      progress.accept(
+          "host %s is %s (%s of %s)"
+              .formatted(host.id(), host.name(), peers.size() + 1, others.size()));
+      String obstacle = obstacle(host);
+      peers.add(
+          obstacle == null
+              ? measure(host, stepTime)
+              : new ClusterReport.Peer(host.id(), List.of(), 0, obstacle, null));
+    }
+    return new ClusterReport(
+        platform, ClusterReport.cardOf(platform.device()), load.threads(), peers);
+  }
+
+  private @Nullable String obstacle(Host host) {
+    if (!host.alive()) {
+      return "it is down";
+    }
+    if (host.drained() || host.readOnly()) {
+      return host.drained() ? "it is drained" : "it is read-only";
+    }
+    return room(host) < CheckedFile.BLOCK ? "it has too little free memory" : null;
+  }
+
+  /** For each thread. Other hosts' files do not get a host's last sixteenth. */
+  private long room(Host host) {
+    return (host.capacityBytes() / 16 * 15 - host.usedBytes()) / 4 / load.threads();
+  }
+
+  @SuppressWarnings("try") // close may be interrupted
+  private ClusterReport.Peer measure(Host host, Duration stepTime) throws InterruptedException {
+    Load share = new Load(load.threads(), Math.min(load.bytes(), room(host)), stepTime, true);
+    try (DirectoryBenchmark benchmark = prepare(share)) {
+      placeOnlyAt(host, benchmark.root());
+      List<DirectoryBenchmark.Figures> steps = new ArrayList<>();
+      for (Step step : STEPS) {
+        steps.add(benchmark.run(step).figures());
+      }
+      long verified = benchmark.verify();
+      for (Path file : benchmark.largeFiles()) {
+        if (!host.name().equals(MountedPath.attribute(file, Metadata.HOME))) {
+          throw new IOException("its file went to another host");
+        }
+      }
+      return new ClusterReport.Peer(host.id(), steps, verified, null, null);
+    } catch (IOException e) {
+      return new ClusterReport.Peer(host.id(), List.of(), 0, null, Directories.reason(e));
+    }
+  }
+
+  /** A failure here is no fault of the other host. */
+  private DirectoryBenchmark prepare(Load share) {
+    try {
+      return DirectoryBenchmark.in(directory.path(), share);
+    } catch (IOException e) {
+      throw new CommandException(directory.path() + ": " + Directories.reason(e), e);
+    }
+  }
+
+  private static void placeOnlyAt(Host host, Path files) throws IOException {
+    String path = NativeText.of(files.toString());
+    for (String inherited : List.of(Metadata.STRIPE, Metadata.SEALED)) {
+      if (MountedPath.attribute(files, inherited) != null) {
+        FilesAt.removeXattr(FilesAt.AT_FDCWD, path, "user." + inherited);
+      }
+    }
+    set(path, Metadata.REPLICAS, "1");
+    set(path, Metadata.HOME, host.name());
+  }
+
+  private static void set(String path, String attribute, String value) throws IOException {
+    FilesAt.setXattr(
+        FilesAt.AT_FDCWD, path, "user." + attribute, value.getBytes(StandardCharsets.UTF_8));
+  }
+}
