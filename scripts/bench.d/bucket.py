@@ -1,8 +1,8 @@
 """Servers and readers for the benchmarks of buckets. The servers listen on the loopback address.
 
-usage: bucket.py delay PORT HOST HOST-PORT   relays TCP, and delays what clients send by 30 ms
-       bucket.py list PORT                   lists N made-up objects as the bucket keys-N, after 30 ms for each page
-       bucket.py read THREADS DIRECTORY      reads all files, and prints the MB/s; listing them is not timed
+usage: bucket.py delay PORT HOST HOST-PORT MS   relays TCP, and delays what clients send by MS milliseconds
+       bucket.py list PORT                      lists N made-up objects as the bucket keys-N, after 30 ms for each page
+       bucket.py read THREADS DIRECTORY         reads all files, and prints the MB/s; listing them is not timed
 """
 
 import contextlib
@@ -18,18 +18,18 @@ from pathlib import Path
 from threading import Thread
 from urllib.parse import parse_qsl, urlsplit
 
-DELAY_SECONDS = 0.03
+PAGE_SECONDS = 0.03
 BLOCK_BYTES = 1 << 20
 splice = getattr(os, "splice")  # older versions of mypy do not know it
 
 
-def relay(client: socket.socket, server: socket.socket) -> None:
+def relay(client: socket.socket, server: socket.socket, seconds: float) -> None:
     delayed: queue.SimpleQueue[tuple[float, bytes]] = queue.SimpleQueue()
 
     def receive() -> None:
         with contextlib.suppress(OSError):
             while data := client.recv(1 << 16):
-                delayed.put((time.monotonic() + DELAY_SECONDS, data))
+                delayed.put((time.monotonic() + seconds, data))
         delayed.put((0, b""))
 
     def send() -> None:
@@ -51,10 +51,10 @@ def relay(client: socket.socket, server: socket.socket) -> None:
         client.shutdown(socket.SHUT_RDWR)
 
 
-def delay(port: int, server: tuple[str, int]) -> None:
+def delay(port: int, server: tuple[str, int], seconds: float) -> None:
     with socket.create_server(("127.0.0.1", port)) as listener:
         while True:
-            Thread(target=relay, args=(listener.accept()[0], socket.create_connection(server)), daemon=True).start()
+            Thread(target=relay, args=(listener.accept()[0], socket.create_connection(server), seconds), daemon=True).start()
 
 
 class Listing(BaseHTTPRequestHandler):
@@ -70,7 +70,7 @@ class Listing(BaseHTTPRequestHandler):
             "<LastModified>2026-01-01T00:00:00.000Z</LastModified></Contents>" for i in range(first, end))
         page = (f"<ListBucketResult><IsTruncated>{str(end < total).lower()}</IsTruncated>"
                 f"<NextContinuationToken>{end}</NextContinuationToken>{objects}</ListBucketResult>")
-        time.sleep(DELAY_SECONDS)
+        time.sleep(PAGE_SECONDS)
         self.wfile.write(f"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {len(page)}\r\n\r\n{page}".encode())
 
 
@@ -92,7 +92,7 @@ def read(threads: int, directory: Path) -> float:
 if __name__ == "__main__":
     mode, number, *rest = sys.argv[1:]
     if mode == "delay":
-        delay(int(number), (rest[0], int(rest[1])))
+        delay(int(number), (rest[0], int(rest[1])), int(rest[2]) / 1000)
     elif mode == "list":
         ThreadingHTTPServer(("127.0.0.1", int(number)), Listing).serve_forever()
     else:

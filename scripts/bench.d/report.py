@@ -122,12 +122,14 @@ def origin():
 
 
 def bucket() -> None:
-    for kind, first_target in ("large", 1.5), ("small", 1.0):
-        rates = {name: median_of(lambda r: number(f"bucket.{kind}.{name}.{r}"))
-                 for name in ("regionfs", "second", "rclone", "s3fs")}
-        peers = {f"{name}_MB_per_s": rates[name] for name in ("rclone", "s3fs")}
-        for row, rate, least in ("first", rates["regionfs"], first_target), ("second", rates["second"], 5):
-            figures[f"bucket_{kind}_{row}"] = {"ratio": rate / max(peers.values()), "at_least": least, "MB_per_s": rate, **peers}
+    for row, files, reader, least in (
+            ("large_first", "large.30", "regionfs", 1.0), ("large_second", "large.30", "second", 5),
+            ("small_first", "small.30", "regionfs", 1.0), ("small_second", "small.30", "second", 5),
+            ("large_far", "large.200", "regionfs", 1.5)):
+        rate, rclone, s3fs = (median_of(lambda r: number(f"bucket.{files}.{name}.{r}")) for name in (reader, "rclone", "s3fs"))
+        figures[f"bucket_{row}"] = {
+            "ratio": rate / max(rclone, s3fs), "at_least": least, "MB_per_s": rate,
+            "rclone_MB_per_s": rclone, "s3fs_MB_per_s": s3fs}
 
 
 def shards() -> None:

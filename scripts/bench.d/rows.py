@@ -117,8 +117,9 @@ SECTIONS = (
         "origin_later_epochs": "later epochs over a cached data set, rate vs. tmpfs",
         "origin_loop_hits": "loop over 1.5 times the cluster's memory, hit ratio"}),
     Section("bucket", "A cache in front of a bucket", {
-        f"bucket_{kind}_{host}": f"{kind} files of a bucket on the {host} host, rate vs. the better of rclone and s3fs"
-        for host in ("first", "second") for kind in ("large", "small")}),
+        **{f"bucket_{kind}_{host}": f"{kind} files of a bucket on the {host} host, rate vs. the better of rclone and s3fs"
+           for host in ("first", "second") for kind in ("large", "small")},
+        "bucket_large_far": "large files of a bucket with 200 ms of delay, rate vs. the better of rclone and s3fs"}),
     Section("persist", "Persisting", {
         **{f"persist_{place}_{kind}": f"`persist` of {kind} files to a {place}, rate vs. `rclone copy`"
            for place in ("disk", "bucket") for kind in ("large", "small")},
@@ -237,6 +238,7 @@ ALWAYS_SHOWN = {
     "home_read_4k", "home_read_1m", "copies_write_4k", "copies_write_1m", "copies_create_small", "copies_unlink_small",
     "stripes_new", "stripes_read_link", "move", "read_during_move", "encrypted_calls", "encrypted_read_4k", "encrypted_read_1m",
     "persist_disk_large", "persist_bucket_small", "persist_memory", "objects_time", "objects_heap",
+    "bucket_large_first", "bucket_large_far",
     "library_read_4k", "fail_over", "restart_planned", "requests_read_1", "requests_write_1", "requests_mixed_1", "up_1_host",
     *(f"{device}_read_{block}" for device in ("device", "siw", "rxe") for block in BLOCKS)}
 

@@ -11,6 +11,7 @@ serve() {
 }
 
 export AWS_ENDPOINT_URL=https://127.0.0.1:9443
+far_endpoint=https://127.0.0.1:9444 # with 200 ms
 ca=$work/certs/public.crt
 # shellcheck disable=SC2034 # the parts use it
 rclone=(rclone -q --config /dev/null --ca-cert "$ca" --s3-provider Minio --s3-env-auth --s3-endpoint "$AWS_ENDPOINT_URL")
@@ -23,7 +24,10 @@ start_hosts_and_store() {
   "$here/cluster" up 2 --secret --memory "$((size * 3 / 2 + 64))M"
   store=$("$here/cluster" address meta)
   serve meta "$s3_server" server --address "$store:9000" --certs-dir "$work/certs" "$work/store"
-  for each in 1 2; do serve "$each" python3 "$here/bench.d/bucket.py" delay 9443 "$store" 9000; done
+  for each in 1 2; do
+    serve "$each" python3 "$here/bench.d/bucket.py" delay "${AWS_ENDPOINT_URL##*:}" "$store" 9000 30
+    serve "$each" python3 "$here/bench.d/bucket.py" delay "${far_endpoint##*:}" "$store" 9000 200
+  done
   await_s3_server "$work/log"
 }
 
