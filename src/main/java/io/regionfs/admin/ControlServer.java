@@ -5,6 +5,7 @@ import io.regionfs.model.Credentials;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.PeerCredentials;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.Environment;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -22,7 +23,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -65,7 +65,8 @@ public final class ControlServer implements AutoCloseable {
 
   /**
    * @param waiting how many connections may wait for a thread; more are closed at once
-   * @param time after which a connection is closed
+   * @param time after which a connection is closed, unless it has sent a command with a longer
+   *     timeout
    * @param unknown the format of the error for a command without a handler
    */
   private record Limits(
@@ -83,6 +84,7 @@ public final class ControlServer implements AutoCloseable {
     }
   }
 
+  private final Environment clock;
   private final Audience audience;
   private final Limits limits;
   private final ServerSocketChannel channel;
@@ -93,7 +95,7 @@ public final class ControlServer implements AutoCloseable {
 
   @MustBeClosed
   public ControlServer(Path socket, List<Handler<?, ?>> handlers) throws IOException {
-    this(socket, client -> handlers, OWNER);
+    this(SystemEnvironment.ofProcess(), socket, client -> handlers, OWNER);
   }
 
   /**
@@ -103,11 +105,15 @@ public final class ControlServer implements AutoCloseable {
    */
   @MustBeClosed
   public static ControlServer forAllUsers(
-      Path socket, Function<Credentials, List<Handler<?, ?>>> handlers) throws IOException {
-    return new ControlServer(socket, client -> handlers.apply(PeerCredentials.of(client)), PUBLIC);
+      Environment clock, Path socket, Function<Credentials, List<Handler<?, ?>>> handlers)
+      throws IOException {
+    return new ControlServer(
+        clock, socket, client -> handlers.apply(PeerCredentials.of(client)), PUBLIC);
   }
 
-  private ControlServer(Path socket, Audience audience, Limits limits) throws IOException {
+  private ControlServer(Environment clock, Path socket, Audience audience, Limits limits)
+      throws IOException {
+    this.clock = clock;
     this.audience = audience;
     this.limits = limits;
     this.socket = socket;
@@ -138,7 +144,7 @@ public final class ControlServer implements AutoCloseable {
   }
 
   private void admit(SocketChannel client) throws IOException {
-    CompletableFuture<Boolean> ended = new CompletableFuture<>();
+    Deadline deadline = new Deadline(client, limits.time);
     try {
       if (admitted.incrementAndGet() - ANSWERING_THREADS > limits.waiting) {
         throw new RejectedExecutionException("too many callers wait");
@@ -147,22 +153,41 @@ public final class ControlServer implements AutoCloseable {
       answering.execute(
           () -> {
             try {
-              serve(client, handlers);
+              serve(client, handlers, deadline);
             } finally {
               admitted.decrementAndGet();
-              ended.complete(true);
+              deadline.cancel();
             }
           });
     } catch (IOException | RejectedExecutionException e) {
       LOG.debug("a command's caller is turned away", e);
       admitted.decrementAndGet();
+      deadline.cancel();
       client.close();
-      return;
     }
-    var unused =
-        SystemEnvironment.ofProcess()
-            .completeAfter(ended, limits.time, false)
-            .thenRun(() -> hangUp(client));
+  }
+
+  /** Hangs up on a client. It passes from the accepting thread to the answering one. */
+  private final class Deadline {
+    private final SocketChannel client;
+    private Environment.Timer timer;
+
+    Deadline(SocketChannel client, Duration time) {
+      this.client = client;
+      this.timer = clock.schedule(time, () -> hangUp(client));
+    }
+
+    /** The caller waits so long for the answer. */
+    void onCommand(Duration timeout) {
+      if (timeout.compareTo(limits.time) > 0) {
+        cancel();
+        timer = clock.schedule(timeout, () -> hangUp(client));
+      }
+    }
+
+    void cancel() {
+      timer.cancel();
+    }
   }
 
   private static void hangUp(SocketChannel client) {
@@ -173,13 +198,13 @@ public final class ControlServer implements AutoCloseable {
     }
   }
 
-  private void serve(SocketChannel client, List<Handler<?, ?>> handlers) {
+  private void serve(SocketChannel client, List<Handler<?, ?>> handlers, Deadline deadline) {
     try (client;
         BufferedReader in = new BufferedReader(Channels.newReader(client, StandardCharsets.UTF_8));
         OutputStream out = Channels.newOutputStream(client)) {
       String line = readRequest(in);
       if (!line.isEmpty()) {
-        out.write((reply(line, handlers) + "\n").getBytes(StandardCharsets.UTF_8));
+        out.write((reply(line, handlers, deadline) + "\n").getBytes(StandardCharsets.UTF_8));
       }
     } catch (IOException e) {
       LOG.debug("a command's caller went away", e);
@@ -197,11 +222,12 @@ public final class ControlServer implements AutoCloseable {
     return line.toString();
   }
 
-  private String reply(String line, List<Handler<?, ?>> handlers) {
+  private String reply(String line, List<Handler<?, ?>> handlers, Deadline deadline) {
     try {
       Map<String, @Nullable Object> request = Json.parseObject(line);
-      return Json.writeMerged(
-          Map.of("ok", true), handler(request.get("command"), handlers).answer(request));
+      Handler<?, ?> handler = handler(request.get("command"), handlers);
+      deadline.onCommand(handler.command.timeout());
+      return Json.writeMerged(Map.of("ok", true), handler.answer(request));
     } catch (CommandException | FsException | IllegalArgumentException e) {
       return Json.write(new Failure(false, e.getMessage()));
     } catch (RuntimeException e) {

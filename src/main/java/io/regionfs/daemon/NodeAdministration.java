@@ -115,7 +115,9 @@ record NodeAdministration(
         lifetimes.add(
             "control for users",
             ControlServer.forAllUsers(
-                PublicSockets.prepare(mount), user -> handlersOf(user, view)));
+                parts.session().transports().environment(),
+                PublicSockets.prepare(mount),
+                user -> handlersOf(user, view)));
       }
     } catch (IOException e) {
       LOG.info("Other users cannot run commands on this mount: {}", Directories.explain(e));

@@ -7,6 +7,8 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Processes;
+import io.regionfs.threads.ManualEnvironment;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;
@@ -128,6 +130,7 @@ class ControlTest {
   void aPublicSocketKnowsWhoAsksAndHasOnlyItsOwnCommands() throws Exception {
     try (ControlServer server =
         ControlServer.forAllUsers(
+            SystemEnvironment.ofProcess(),
             node().socket(),
             user ->
                 List.of(
@@ -142,6 +145,25 @@ class ControlTest {
       assertThatThrownBy(() -> node().ask(ControlCommand.HOSTS))
           .hasMessageContaining("only root may");
       assertThatThrownBy(() -> node().ask(ECHO, new FileMessages.Describe(5, "x".repeat(5 << 20))))
+          .hasMessageContaining("does not answer");
+    }
+  }
+
+  @Test
+  void aPublicSocketGivesACommandItsOwnTimeout() throws Exception {
+    ManualEnvironment clock = new ManualEnvironment();
+    ControlServer.Handler<?, ?> slow =
+        new ControlServer.Handler<>(
+            ECHO,
+            request -> {
+              clock.pass(Duration.ofSeconds(request.inode()));
+              return request;
+            });
+    try (ControlServer server =
+        ControlServer.forAllUsers(clock, node().socket(), user -> List.of(slow))) {
+      assertThat(server).isNotNull();
+      assertThat(node().ask(ECHO, new FileMessages.Describe(59)).inode()).isEqualTo(59);
+      assertThatThrownBy(() -> node().ask(ECHO, new FileMessages.Describe(61)))
           .hasMessageContaining("does not answer");
     }
   }
