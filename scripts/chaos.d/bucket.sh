@@ -21,3 +21,14 @@ start_bucket() {
     --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \
     -d '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::origin/*"}]}'
 }
+
+# start_gateway HOSTS SEED: nodes then reach the server through gateway.py. Sets gateway to its process.
+start_gateway() {
+  local address log=$work/ledgers/gateway.log
+  address=$("$top/scripts/cluster" address switch)
+  "${on_switch[@]}" python3 "$top/scripts/chaos.d/gateway.py" "$address" 9001 9000 "$@" &>"$log" </dev/null &
+  # shellcheck disable=SC2034 # scripts/chaos ends it
+  gateway=$!
+  wait_for 60 grep -qs ^listening "$log" || fail "the gateway does not start: $(cat "$log")"
+  AWS_ENDPOINT_URL=http://$address:9001
+}
