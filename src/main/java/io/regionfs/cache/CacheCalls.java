@@ -150,7 +150,15 @@ public final class CacheCalls {
     if (ready && replica.file().hasOrigin()) {
       cached.onRead(replica, CachedReplica.pieceAt(range.getOffset()), range.getLength());
     }
-    return CacheReply.newBuilder()
+    CacheReply.Builder reply = CacheReply.newBuilder();
+    if (range.getOffset() == 0) {
+      files
+          .origins()
+          .versions()
+          .lastNanos(replica.inode())
+          .ifPresent(last -> reply.setConfirmedNanos(files.environment().nanos() - last));
+    }
+    return reply
         .setReady(ready)
         .setAbsent(!ready)
         .setWhole(replica.isWhole())

@@ -49,7 +49,6 @@ final class Fetch {
   private final Upstream upstream;
   private final FetchThreads threads;
   private final FetchQueue queue;
-  private final boolean spread;
   private final Runnable ended;
 
   @GuardedBy("this")
@@ -68,7 +67,6 @@ final class Fetch {
   private boolean over;
 
   /**
-   * @param spread as in {@link Peers#isSpread}
    * @param ended called once, when the fetch ends; it must not wait
    */
   Fetch(
@@ -77,9 +75,7 @@ final class Fetch {
       Upstream upstream,
       FetchThreads threads,
       FetchQueue queue,
-      boolean spread,
       Runnable ended) {
-    this.spread = spread;
     this.queue = queue;
     this.environment = environment;
     this.replica = replica;
@@ -126,10 +122,7 @@ final class Fetch {
   /** The end of the batch that begins with an unclaimed piece. */
   @GuardedBy("this")
   private int batchEnd(int first) {
-    int most =
-        Math.min(
-            queue.batchEnd(first),
-            spread ? Peers.spanEnd(replica.file(), first) : replica.pieces());
+    int most = Math.min(queue.batchEnd(first), replica.pieces());
     int end = first + 1;
     while (end < most && replica.awaits(end) && !underWay.containsKey(end)) {
       end++;

@@ -48,9 +48,17 @@ final class FetchQueue {
     return batchPieces > 1;
   }
 
+  int batchPieces() {
+    return batchPieces;
+  }
+
+  int batchStart(int piece) {
+    return piece - piece % batchPieces;
+  }
+
   /** The piece before which a batch ends at the latest. All hosts have the same bounds. */
   int batchEnd(int piece) {
-    return (piece / batchPieces + 1) * batchPieces;
+    return batchStart(piece) + batchPieces;
   }
 
   /** How many batches of one file are fetched ahead at once. */

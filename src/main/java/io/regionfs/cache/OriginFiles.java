@@ -55,6 +55,7 @@ public final class OriginFiles {
   private final Metadata metadata;
   private final CachedReplicas cached;
   private final SealedFiles files;
+  private final ConfirmedVersions versions = new ConfirmedVersions();
   private final Map<InodeId, Counts> counts = new ConcurrentHashMap<>();
 
   /** The change time of each top directory when its replicas were examined. For the audit only. */
@@ -92,7 +93,15 @@ public final class OriginFiles {
    * @param since when the wait for these bytes began, by {@link Environment#nanos}
    */
   void readOrigin(InodeId file, Origins.Range range, TransferBuffer buffer, long since) {
-    origins.read(file, range, buffer.address(), Duration.ofNanos(environment.nanos() - since));
+    long now = environment.nanos();
+    origins.read(file, range, buffer.address(), Duration.ofNanos(now - since));
+    if (range.offset() == 0) { // later bytes may come from an earlier request
+      versions.onConfirmed(file, now);
+    }
+  }
+
+  ConfirmedVersions versions() {
+    return versions;
   }
 
   /** Fails as {@link #readOrigin} would. */
@@ -101,9 +110,9 @@ public final class OriginFiles {
   }
 
   /** ESTALE if the origin says soon that it has another version. What is in memory outlasts it. */
-  void checkVersionIfReachable(InodeId file) {
+  void checkVersionIfReachable(InodeId file, long since) {
     InodeId top = cacheOf(file);
-    if (overdue.containsKey(top)) {
+    if (overdue.containsKey(top) || versions.isConfirmedAfter(file, since)) {
       return;
     }
     CompletableFuture<Void> check =

@@ -126,6 +126,9 @@ final class PeerCopy implements AutoCloseable {
     long start = files.environment().nanos();
     for (long now = start; true; ) {
       CacheReply reply = peers.waits().ask(range, now - start);
+      if (reply.hasConfirmedNanos()) {
+        files.origins().versions().onConfirmed(file.inode(), now - reply.getConfirmedNanos());
+      }
       if (reply.getReady()) {
         whole = reply.getWhole();
         if (evictedPieces.getAndSet(reply.getEvictedPieces()) != reply.getEvictedPieces()) {

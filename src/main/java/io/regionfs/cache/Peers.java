@@ -26,6 +26,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,6 +48,7 @@ final class Peers {
   private final NodeId self;
   private final MetadataClient metadata;
   private final RemoteRegions regions;
+  private final Function<Attributes, FetchQueue> queues;
   private final Tracker tracker;
   private final RangeWaits waits;
   private final Map<NodeId, Long> silentSince = new ConcurrentHashMap<>();
@@ -54,7 +56,13 @@ final class Peers {
   /**
    * @param regions gives up after a few seconds
    */
-  Peers(Environment environment, NodeId self, MetadataClient metadata, RemoteRegions regions) {
+  Peers(
+      Environment environment,
+      NodeId self,
+      MetadataClient metadata,
+      RemoteRegions regions,
+      Function<Attributes, FetchQueue> queues) {
+    this.queues = queues;
     this.environment = environment;
     this.tracker = new Tracker(environment);
     this.waits =
@@ -119,17 +127,14 @@ final class Peers {
     return keeper != null && keeper.capacityBytes() > 0 && file.size() > keeper.capacityBytes();
   }
 
-  /** The host that loads a piece of a file from its origin. */
+  /** The host that loads a piece of a file from its origin. A batch has one keeper. */
   NodeId keeperOf(Attributes file, int piece) {
-    long span = isSpread(file) ? piece * SPANS / CachedReplica.piecesOf(file) : 0;
+    long span =
+        piece > 0 && isSpread(file)
+            ? queues.apply(file).batchStart(piece) * SPANS / CachedReplica.piecesOf(file)
+            : 0;
     ClusterNode keeper = bestFor(file.inode().value() + span * SPREAD);
     return keeper == null ? self : keeper.id();
-  }
-
-  /** The first piece of the next span, in a file that is spread. */
-  static int spanEnd(Attributes file, int piece) {
-    long pieces = CachedReplica.piecesOf(file);
-    return (int) (((piece * SPANS / pieces + 1) * pieces + SPANS - 1) / SPANS);
   }
 
   private @Nullable ClusterNode bestFor(long key) {

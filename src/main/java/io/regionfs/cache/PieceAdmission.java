@@ -40,6 +40,9 @@ final class PieceAdmission {
   /** In full memory, pieces ahead take at most this fraction: a part of those on probation. */
   private static final int AHEAD_FRACTION = 32;
 
+  /** But one batch may take this fraction, so that the requests of a small host stay large. */
+  private static final int BATCH_FRACTION = 4;
+
   /** So long after its last read of a file, this host still fetches it for later hosts. */
   private static final long READING_NANOS = TimeUnit.SECONDS.toNanos(5);
 
@@ -133,6 +136,13 @@ final class PieceAdmission {
       admitRange(file, offset, length, run);
       if (!files.peers().isSpread(file)) {
         readAhead(file, offset + length, run);
+      } else if (run >= SURE_START_BYTES) {
+        // The next batch has another keeper.
+        admitAhead(
+            file,
+            piece + 1,
+            CachedReplica.startOf(files.queueOf(file).batchEnd(piece) - piece - 1),
+            true);
       }
     }
   }
@@ -188,15 +198,17 @@ final class PieceAdmission {
     FetchQueue queue = files.queueOf(file);
     int pieces = CachedReplica.piecesOf(file);
     long end = Math.min(pieces, next + Math.min(leadBytes, queue.mostBytesAhead()) / PIECE_BYTES);
-    int displacing = displaces ? (int) (cached.roomBytes() / AHEAD_FRACTION / PIECE_BYTES) : 0;
+    long room = displaces ? cached.roomBytes() / PIECE_BYTES : 0;
+    int displacing = (int) (room / AHEAD_FRACTION);
+    int atOnce = (int) Math.min(queue.batchPieces(), room / BATCH_FRACTION);
     for (int from = firstAbsent(file, next, end);
         from < end;
         from = firstAbsent(file, from + 1, end)) {
       int to = (int) Math.min(queue.batchEnd(from), leadBytes < REQUEST_BYTES ? end : pieces);
-      boolean near = from - next < displacing;
-      boolean fits = to - from <= displacing;
+      boolean near = from - next < displacing || (from == next && atOnce > 1);
+      boolean fits = to - from <= atOnce;
       if (!admit(file, from, to, near && fits ? Reason.AHEAD : Reason.TOUCHED)) {
-        boolean unused = near && !fits && admit(file, from, from + displacing, Reason.AHEAD);
+        boolean unused = near && !fits && admit(file, from, from + atOnce, Reason.AHEAD);
         return;
       }
     }

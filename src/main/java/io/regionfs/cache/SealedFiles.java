@@ -91,7 +91,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     this.cached = memory.cached();
     this.regions = host.regions;
     this.lends = host.lends;
-    this.peers = new Peers(environment, host.self, host.metadata, host.peers);
+    this.peers = new Peers(environment, host.self, host.metadata, host.peers, this::queueOf);
     this.threads = new FetchThreads(environment, regions);
     cached.whenNoRoomIsLeft(threads::freeBuffers);
     this.origins = new OriginFiles(host, this);
@@ -220,7 +220,6 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
       return running;
     }
     FetchQueue queue = queueOf(replica.file());
-    boolean spread = queue.hasBatches() && peers.isSpread(replica.file());
     return fetches.computeIfAbsent(
         replica.number(),
         key ->
@@ -230,7 +229,6 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
                 new Upstream(this, replica.file(), replica.number(), replica.ticket()),
                 threads,
                 queue,
-                spread,
                 () -> fetches.remove(key)));
   }
 

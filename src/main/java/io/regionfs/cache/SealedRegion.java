@@ -107,7 +107,7 @@ final class SealedRegion extends ReadOnlyRegion {
     if (peer == null && (replica == null || !replica.has(0))) {
       files.origins().checkVersion(file.inode(), start);
     } else if (peer == null ? !(loadsNow && files.origins().keeps(file, 0)) : !peer.isWhole()) {
-      files.origins().checkVersionIfReachable(file.inode());
+      files.origins().checkVersionIfReachable(file.inode(), start);
     }
   }
 

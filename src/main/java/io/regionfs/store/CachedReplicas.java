@@ -257,6 +257,8 @@ public final class CachedReplicas implements AutoCloseable {
     replica.usedNanos = now;
     if (claim.ticket() != 0) {
       replica.askedForBy(claim.ticket());
+    } else if (claim.end() - claim.first() > 1) {
+      order.onBatch(CachedReplica.startOf(claim.end() - claim.first()));
     }
     for (int index = claim.first(); index < claim.end(); index++) {
       CachedPiece piece = replica.piece(index);

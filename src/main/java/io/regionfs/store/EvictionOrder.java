@@ -47,6 +47,8 @@ final class EvictionOrder {
   private final LongSupplier roomBytes;
   private long protectedBytes;
 
+  private long largestBatchBytes;
+
   /** Counts loads and uses. */
   private long clock = NEVER;
 
@@ -144,8 +146,18 @@ final class EvictionOrder {
     }
   }
 
+  /**
+   * So many bytes get memory at once. The segment on probation has to hold them beside the rest of
+   * the batch before, or each batch of a loop would push out protected pieces.
+   */
+  void onBatch(long bytes) {
+    largestBatchBytes = Math.max(largestBatchBytes, bytes);
+  }
+
   private long mostProtectedBytes() {
-    return (long) (PROTECTED_SHARE * Math.max(0, roomBytes.getAsLong()));
+    long room = Math.max(0, roomBytes.getAsLong());
+    return Math.min(
+        (long) (PROTECTED_SHARE * room), Math.max(room / 2, room - largestBatchBytes * 3 / 2));
   }
 
   /**
