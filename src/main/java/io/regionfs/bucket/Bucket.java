@@ -3,7 +3,6 @@ package io.regionfs.bucket;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.bucket.BucketException.Kind;
 import io.regionfs.threads.DaemonThreads;
-import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -29,7 +28,7 @@ import software.amazon.awssdk.services.s3.model.PutObjectResponse;
  * what may succeed later. They fail with a {@link BucketException}, or with an {@link
  * java.io.InterruptedIOException}. Safe for use by many threads.
  */
-public final class Bucket implements Closeable {
+public final class Bucket implements ReadableBucket {
   private static final long SLOW_NANOS = Duration.ofSeconds(1).toNanos();
   private static final int PAGE_KEYS = 1000;
   private static final int TRANSFER_THREADS = 64;
@@ -78,38 +77,22 @@ public final class Bucket implements Closeable {
     this.patience = patience;
   }
 
-  /**
-   * Fails soon unless the bucket can be listed. Returns the endpoint with which it can.
-   *
-   * @param anyRegion whether to follow a server that names another region
-   */
-  public static Endpoint probe(
-      BucketAddress address, Endpoint endpoint, AccessKeys.Source keys, boolean anyRegion)
-      throws IOException {
-    try (Bucket bucket = new Bucket(address, endpoint, keys)) {
-      bucket.withPatience(Patience.PROBE).check();
-      return endpoint;
-    } catch (BucketException e) {
-      String region =
-          Failures.regionIn(e.getCause()).filter(named -> anyRegion).orElseThrow(() -> e);
-      return probe(address, endpoint.inRegion(region), keys, false);
-    }
-  }
-
   /** A view that retries for so long instead of a minute. Closing either closes both. */
   public Bucket withPatience(Duration other) {
     return withPatience(patience.retryingFor(other));
   }
 
+  @Override
   public Bucket withPatience(Patience other) {
     return new Bucket(this, other);
   }
 
-  /** Whether the server has lately taken seconds for an answer. */
+  @Override
   public boolean isSlow() {
     return requests.usualSilenceNanos() > SLOW_NANOS;
   }
 
+  @Override
   public BucketAddress address() {
     return address;
   }
@@ -119,6 +102,7 @@ public final class Bucket implements Closeable {
     return list(prefix, listing(prefix).maxKeys(PAGE_KEYS).continuationToken(token).build());
   }
 
+  @Override
   public void listAll(String prefix, Consumer<StoredObject> each) throws IOException {
     String token = null;
     do {
@@ -128,12 +112,12 @@ public final class Bucket implements Closeable {
     } while (token != null);
   }
 
-  /** Fails unless the bucket can be listed. */
+  @Override
   public void check() throws IOException {
     var unused = firstWith("");
   }
 
-  /** An object as a listing shows it. */
+  @Override
   public Optional<StoredObject> find(String key) throws IOException {
     return address.isDirectoryBucket()
         ? head(key)
@@ -205,7 +189,7 @@ public final class Bucket implements Closeable {
     }
   }
 
-  /** For a range that is larger than a buffer. Makes no request yet. The caller closes it. */
+  @Override
   public RangeReader reader(String key, @Nullable String etag, long offset, long end) {
     return new RangeReader(this, key, etag, offset, end);
   }

@@ -19,6 +19,9 @@ final class Call<T> implements AutoCloseable {
   private static final long FIRST_PAUSE_MILLIS = 50;
   private static final long LONGEST_PAUSE_MILLIS = 2000;
 
+  /** Beyond this, a body that stalls again and again earns no more patience. */
+  private static final long LONG_STALL_NANOS = TimeUnit.SECONDS.toNanos(30);
+
   /** A doubtful failure is final when it has come so often. */
   static final int DOUBTFUL_ATTEMPTS = 3;
 
@@ -89,11 +92,14 @@ final class Call<T> implements AutoCloseable {
 
   private void onSilence(Attempt silent) throws BucketException {
     requests.connections().onFailure(silent.way);
-    if (!abandon(silent) && ++streak.silent >= patience.silentAttempts()) {
+    boolean advanced = abandon(silent);
+    if (!advanced && ++streak.silent >= patience.silentAttempts()) {
       long seconds = TimeUnit.NANOSECONDS.toSeconds(silenceNanos);
       throw failures.of(new TimeoutException("silent for " + seconds + " s"));
     }
-    silenceNanos *= 2;
+    if (!advanced || silenceNanos < LONG_STALL_NANOS) {
+      silenceNanos *= 2;
+    }
   }
 
   private void onFailure(Attempt failed, BucketException failure)

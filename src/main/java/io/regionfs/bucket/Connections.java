@@ -5,6 +5,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPromise;
+import io.netty.channel.DefaultChannelPipeline;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import java.net.Inet6Address;
 import java.net.InetAddress;
@@ -17,12 +18,16 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Makes the TCP connections of one client. The SDK alone would try only the first address of a
  * name. Safe for use by many threads.
  */
 final class Connections {
+  private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
+
   private final long seed = ThreadLocalRandom.current().nextLong();
   private final AtomicInteger way = new AtomicInteger();
   private final AtomicLong sending = new AtomicLong();
@@ -55,7 +60,7 @@ final class Connections {
    * @param forwarded whether it carries {@link ForwardedRequests}
    */
   Channel newChannel(boolean forwarded) {
-    Channel channel = new NioSocketChannel();
+    Channel channel = new QuietChannel();
     channel.config().setRecvByteBufAllocator(new AdaptiveRecvByteBufAllocator(4096, 16384, 262144));
     channel
         .pipeline()
@@ -84,5 +89,18 @@ final class Connections {
               }
             });
     return channel;
+  }
+
+  /** Netty would log a stack trace when the connection of an abandoned request ends. */
+  private static final class QuietChannel extends NioSocketChannel {
+    @Override
+    protected DefaultChannelPipeline newChannelPipeline() {
+      return new DefaultChannelPipeline(this) {
+        @Override
+        protected void onUnhandledInboundException(Throwable cause) {
+          LOG.debug("A connection without a request has failed", cause);
+        }
+      };
+    }
   }
 }

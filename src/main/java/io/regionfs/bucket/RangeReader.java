@@ -19,7 +19,7 @@ import software.amazon.awssdk.services.s3.model.GetObjectResponse;
  * two buffers, TCP holds the server back. A further attempt asks only for what is missing. For one
  * thread at a time; Netty's threads check the headers under this monitor.
  */
-public final class RangeReader implements AutoCloseable {
+public final class RangeReader implements ReadableBucket.Reader {
   private static final Pattern CONTENT_RANGE =
       Pattern.compile("bytes (\\d{1,18})-\\d+/(\\d{1,18})");
 
@@ -44,23 +44,18 @@ public final class RangeReader implements AutoCloseable {
     this.end = end;
   }
 
-  /**
-   * Reads until the buffer is full or the object ends, and advances the buffer's position. The
-   * buffer must end within the range. CHANGED if the object has no further byte.
-   *
-   * @return the version to which all bytes belong
-   */
+  /** Fills the buffer as a target, however long that takes. */
   StoredObject read(ByteBuffer into) throws IOException {
-    begin(into);
+    begin(ReadTarget.of(into));
     return Objects.requireNonNull(call).await();
   }
 
-  /** Begins such a read, which {@link #await} completes. */
-  public void begin(ByteBuffer into) {
+  @Override
+  public void begin(ReadTarget into) {
     call = bucket.begin(key, new Filling(into));
   }
 
-  /** Returns null if the read is still going on after about this time. */
+  @Override
   public @Nullable StoredObject await(Duration time) throws IOException {
     return Objects.requireNonNull(call).await(time);
   }
@@ -81,6 +76,9 @@ public final class RangeReader implements AutoCloseable {
           "the server ignores Range headers or recodes the object: use an endpoint that does not");
     }
     StoredObject now = StoredObject.of(key, size, response.eTag(), response.lastModified());
+    if (now.etag().isEmpty() && etag != null && !etag.isEmpty()) {
+      throw BucketException.doubtful("the answer has no ETag: check the server's proxies");
+    }
     if (etag != null && !etag.equals(now.etag())) {
       throw new BucketException(Kind.CHANGED, "it has changed");
     }
@@ -99,7 +97,6 @@ public final class RangeReader implements AutoCloseable {
             .isEmpty();
   }
 
-  /** No buffer is written afterwards. */
   @Override
   public void close() {
     if (body != null) {
@@ -110,10 +107,10 @@ public final class RangeReader implements AutoCloseable {
   }
 
   private final class Filling implements Requests.Request<StoredObject> {
-    private final ByteBuffer into;
+    private final ReadTarget into;
     private CompletableFuture<StoredObject> filled = new CompletableFuture<>();
 
-    Filling(ByteBuffer into) {
+    Filling(ReadTarget into) {
       this.into = into;
     }
 

@@ -220,10 +220,10 @@ final class Requests implements AutoCloseable {
     return new InterruptedIOException("interrupted");
   }
 
-  /** Does not wait: Netty's threads linger for two seconds. */
+  /** Does not wait for the connections to close. */
   @Override
   public void close() {
-    DaemonThreads.start(
+    DaemonThreads.execute(
         () -> {
           client.close();
           transport.close();

@@ -27,7 +27,7 @@ final class ResponseBody
   private final Queue<ByteBuffer> chunks = new ArrayDeque<>();
   private CompletableFuture<StoredObject> filled = new CompletableFuture<>();
   private CompletableFuture<Boolean> request = ended;
-  private @Nullable ByteBuffer into;
+  private @Nullable ReadTarget into;
   private @Nullable Subscription subscription;
   private @Nullable StoredObject version;
 
@@ -55,7 +55,7 @@ final class ResponseBody
   }
 
   /** Completes when the buffer is full or the range has ended. */
-  synchronized CompletableFuture<StoredObject> fill(ByteBuffer buffer) {
+  synchronized CompletableFuture<StoredObject> fill(ReadTarget buffer) {
     into = buffer;
     filled = new CompletableFuture<>();
     advance();
@@ -63,11 +63,11 @@ final class ResponseBody
   }
 
   private void advance() {
-    ByteBuffer buffer = into;
+    ReadTarget buffer = into;
     if (buffer == null) {
       return;
     }
-    while (buffer.hasRemaining() && !chunks.isEmpty()) {
+    while (!chunks.isEmpty() && buffer.remaining() > 0) {
       ByteBuffer chunk = chunks.element();
       int limit = chunk.limit();
       int count = Math.min(chunk.remaining(), buffer.remaining());
@@ -77,7 +77,7 @@ final class ResponseBody
         chunks.remove();
       }
     }
-    if (version != null && (!buffer.hasRemaining() || isWhole())) {
+    if (version != null && (buffer.remaining() == 0 || isWhole())) {
       into = null;
       filled.complete(version);
     } else if (failure != null) {

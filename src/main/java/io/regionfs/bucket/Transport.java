@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import software.amazon.awssdk.http.SdkHttpRequest;
 import software.amazon.awssdk.http.async.AsyncExecuteRequest;
 import software.amazon.awssdk.http.async.SdkAsyncHttpClient;
@@ -19,11 +20,11 @@ import software.amazon.awssdk.http.nio.netty.SdkEventLoopGroup;
 /** Takes signed requests to the server, directly or by its proxy. Safe for use by many threads. */
 final class Transport implements SdkAsyncHttpClient {
   private static final int MOST_CONNECTIONS = 512;
-  private static final int MOST_THREADS = 32;
+
   private static final Duration CONNECTING = Duration.ofSeconds(5);
   private static final Duration IDLE = Duration.ofSeconds(60);
 
-  /** A smaller body is sent without a round trip for "100 Continue". */
+  /** A smaller body is always sent without asking for "100 Continue". */
   private static final long ANNOUNCED_BYTES = 1 << 20;
 
   private final Endpoint endpoint;
@@ -37,6 +38,13 @@ final class Transport implements SdkAsyncHttpClient {
 
   @GuardedBy("this")
   private boolean closed;
+
+  /**
+   * So many uploads will wait for "100 Continue": one for each that broke off without it. That wait
+   * reveals the refusal of a server that hangs up early. But it costs a round trip, and some
+   * gateways never answer it.
+   */
+  private final AtomicInteger dueAnnouncements = new AtomicInteger();
 
   private volatile Optional<Proxy> proxy;
   private volatile boolean acceptsGzip;
@@ -68,19 +76,30 @@ final class Transport implements SdkAsyncHttpClient {
     if (acceptsGzip && request.firstMatchingHeader("Range").isPresent()) {
       request.putHeader("Accept-Encoding", "gzip");
     }
-    if (forwarded || call.requestContentPublisher().contentLength().orElse(0L) < ANNOUNCED_BYTES) {
+    boolean large =
+        !forwarded && call.requestContentPublisher().contentLength().orElse(0L) >= ANNOUNCED_BYTES;
+    boolean announced = large && dueAnnouncements.getAndUpdate(due -> Math.max(0, due - 1)) > 0;
+    if (!announced) {
       request.removeHeader("Expect");
     }
     if (forwarded) {
       ForwardedRequests.redirect(request, through.orElseThrow());
     }
-    return clientFor(forwarded ? Optional.empty() : through)
-        .execute(
-            AsyncExecuteRequest.builder()
-                .request(request.build())
-                .requestContentPublisher(call.requestContentPublisher())
-                .responseHandler(call.responseHandler())
-                .build());
+    CompletableFuture<Void> ended =
+        clientFor(forwarded ? Optional.empty() : through)
+            .execute(
+                AsyncExecuteRequest.builder()
+                    .request(request.build())
+                    .requestContentPublisher(call.requestContentPublisher())
+                    .responseHandler(call.responseHandler())
+                    .build());
+    if (large && !announced) {
+      var unused =
+          ended.whenComplete(
+              (done, failure) ->
+                  dueAnnouncements.addAndGet(failure == null || ended.isCancelled() ? 0 : 1));
+    }
+    return ended;
   }
 
   private synchronized SdkAsyncHttpClient clientFor(Optional<Proxy> tunnel) {
@@ -92,15 +111,14 @@ final class Transport implements SdkAsyncHttpClient {
 
   /** Without the optimising compiler, Java's own TLS is ten times slower than BoringSSL. */
   private SdkAsyncHttpClient newClient(Optional<Proxy> tunnel) {
-    int threads = Math.min(MOST_THREADS, Runtime.getRuntime().availableProcessors());
+
     NettyNioAsyncHttpClient.Builder client =
         NettyNioAsyncHttpClient.builder()
             .sslProvider(OpenSsl.isAvailable() ? SslProvider.OPENSSL : SslProvider.JDK)
             .tlsTrustManagersProvider(endpoint.authorities()::trustManagers)
-            .eventLoopGroupBuilder(
-                SdkEventLoopGroup.builder()
-                    .numberOfThreads(threads)
-                    .channelFactory(() -> connections.newChannel(forwarded)))
+            .eventLoopGroup(
+                SdkEventLoopGroup.create(
+                    EventLoops.OF_PROCESS, () -> connections.newChannel(forwarded)))
             .maxConcurrency(MOST_CONNECTIONS)
             .connectionTimeout(CONNECTING)
             .tlsNegotiationTimeout(IDLE)

@@ -5,6 +5,7 @@ import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcDispatcher;
@@ -214,7 +215,7 @@ public final class Node implements ServingProcess {
     }
     RegionFileSystem fileSystem = core.openFiles(directory.passThroughRefusal().isEmpty());
     fileSystem.twins().giveWayOn(Path.of("/"));
-    CacheControl caches = core.openCaches(options.mountPoint(), secret);
+    CacheControl caches = core.openCaches(options.mountPoint(), secret, ReadableBucket.Clients.S3);
     if (!mounts) {
       core.resume(lent.stillUsed());
       return;

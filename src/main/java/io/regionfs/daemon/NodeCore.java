@@ -2,6 +2,7 @@ package io.regionfs.daemon;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.cache.OriginFiles;
 import io.regionfs.cache.SealedFiles;
 import io.regionfs.client.Lifetimes;
@@ -296,11 +297,13 @@ public final class NodeCore {
   }
 
   /** Lets this host read origins for the cluster, unless it is a read-only host. */
-  public CacheControl openCaches(Path mountPoint, ClusterSecret secret) {
+  public CacheControl openCaches(
+      Path mountPoint, ClusterSecret secret, ReadableBucket.Clients clients) {
     MetadataClient changes =
         session.transports().metadata("cache", setup.replicas, IMPORT_PATIENCE);
     BucketLogins buckets =
-        lifetimes.add("buckets", new BucketLogins(environment, metadata, home().origins, secret));
+        lifetimes.add(
+            "buckets", new BucketLogins(environment, metadata, home().origins, secret, clients));
     OriginService service = null;
     if (!flags.readOnlyHost()) {
       OriginFiles files = home().sealed.origins();

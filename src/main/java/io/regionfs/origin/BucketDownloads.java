@@ -1,18 +1,17 @@
 package io.regionfs.origin;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.bucket.RangeReader;
+import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.bucket.StoredObject;
 import io.regionfs.data.ReadSink;
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.Memory;
 import io.regionfs.proto.OriginRead;
 import io.regionfs.threads.Environment;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -56,7 +55,7 @@ final class BucketDownloads implements AutoCloseable {
   }
 
   /** The caller closes the result. Null: too many are running. */
-  @Nullable Download begin(InodeId file, OriginRead range, RangeReader reader) {
+  @Nullable Download begin(InodeId file, OriginRead range, ReadableBucket.Reader reader) {
     return running.get() < MOST ? new Download(file, range, reader) : null;
   }
 
@@ -89,22 +88,22 @@ final class BucketDownloads implements AutoCloseable {
   final class Download implements AutoCloseable {
     private final InodeId file;
     private final long end;
-    private final RangeReader reader;
-    private final ByteBuffer buffer;
+    private final ReadableBucket.Reader reader;
+
     private long offset;
 
-    /** What the buffer is being filled with; 0: nothing. */
-    private int awaitedBytes;
+    /** Null between a delivery and the next call. */
+    private @Nullable DownloadTarget target;
 
     private boolean goesOn;
     private long parkedNanos;
 
-    private Download(InodeId file, OriginRead range, RangeReader reader) {
+    private Download(InodeId file, OriginRead range, ReadableBucket.Reader reader) {
       this.file = file;
       this.offset = range.getOffset();
       this.end = endOf(range);
       this.reader = reader;
-      this.buffer = ByteBuffer.allocateDirect(Math.max(1, range.getLength()));
+
       running.incrementAndGet();
     }
 
@@ -112,28 +111,28 @@ final class BucketDownloads implements AutoCloseable {
       return file.equals(wanted)
           && offset == range.getOffset()
           && end == endOf(range)
-          && (awaitedBytes > 0
-              ? range.getLength() == awaitedBytes
-              : range.getLength() <= buffer.capacity());
+          && (target == null || target.length() == range.getLength());
     }
 
     /** The version of the next bytes; null if they have not all come after about this time. */
-    @Nullable StoredObject await(int length, Duration time) throws IOException {
+    @Nullable StoredObject await(int length, ReadSink sink, Duration time) throws IOException {
       goesOn = false;
-      if (awaitedBytes == 0) {
-        awaitedBytes = Math.max(1, length);
-        reader.begin(buffer.slice(0, awaitedBytes));
+      if (target == null) {
+        target = new DownloadTarget(length, sink);
+        reader.begin(target);
       }
       StoredObject version = reader.await(time);
-      goesOn = version == null;
+      goesOn = version == null && target.detach();
       return version;
     }
 
     /** Passes on the bytes that have come. */
-    void deliver(int length, ReadSink sink) {
-      sink.accept(Memory.addressOf(buffer), length);
-      offset += awaitedBytes;
-      awaitedBytes = 0;
+    void deliver(ReadSink sink) {
+      try (DownloadTarget full = Objects.requireNonNull(target)) {
+        target = null;
+        full.deliver(sink);
+        offset += Math.max(1, full.length());
+      }
       goesOn = offset < end;
     }
 
@@ -148,7 +147,9 @@ final class BucketDownloads implements AutoCloseable {
 
     private void end() {
       reader.close();
-      Memory.free(buffer);
+      if (target != null) {
+        target.close();
+      }
       running.decrementAndGet();
     }
   }

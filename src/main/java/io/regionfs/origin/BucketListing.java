@@ -1,6 +1,6 @@
 package io.regionfs.origin;
 
-import io.regionfs.bucket.Bucket;
+import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.bucket.StoredObject;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Counts;
@@ -38,7 +38,7 @@ final class BucketListing implements OriginTree {
 
   private static final Version NO_VERSION = new Version(0, 0, 0);
 
-  private final Bucket bucket;
+  private final ReadableBucket bucket;
   private final CacheRecord cache;
   private final long heapBytes;
 
@@ -51,7 +51,7 @@ final class BucketListing implements OriginTree {
   private long pathBytes;
   private String lastPath = "";
 
-  BucketListing(Bucket bucket, CacheRecord cache, long heapBytes) {
+  BucketListing(ReadableBucket bucket, CacheRecord cache, long heapBytes) {
     this.bucket = bucket;
     this.cache = cache;
     this.heapBytes = heapBytes;

@@ -5,9 +5,9 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.Envelopes;
 import io.regionfs.bucket.AccessKeys;
-import io.regionfs.bucket.Bucket;
 import io.regionfs.bucket.BucketAddress;
 import io.regionfs.bucket.Endpoint;
+import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -52,13 +52,19 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
   private final MetadataClient metadata;
   private final OriginClient hosts;
   private final ClusterSecret secret;
+  private final ReadableBucket.Clients clients;
   private final Workers threads;
 
   /** By the whole record, so that keys never go to another server. */
   private final Map<BucketRecord, Held> caches = new ConcurrentHashMap<>();
 
   public BucketLogins(
-      Environment environment, MetadataClient metadata, OriginClient hosts, ClusterSecret secret) {
+      Environment environment,
+      MetadataClient metadata,
+      OriginClient hosts,
+      ClusterSecret secret,
+      ReadableBucket.Clients clients) {
+    this.clients = clients;
     this.environment = environment;
     this.metadata = metadata;
     this.hosts = hosts;
@@ -91,10 +97,10 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
         .build();
   }
 
-  private static Endpoint probe(
+  private Endpoint probe(
       BucketAddress address, Endpoint endpoint, AccessKeys keys, boolean anyRegion) {
     try {
-      return Bucket.probe(address, endpoint, () -> keys, anyRegion);
+      return clients.probe(address, endpoint, () -> keys, anyRegion);
     } catch (IOException e) {
       throw new FsException(Errno.ENXIO, String.valueOf(e.getMessage()), e);
     }
@@ -198,7 +204,7 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
     Held(InodeId top, CacheRecord cache) {
       this.top = top;
       this.record = cache.getBucket();
-      this.origin = new BucketOrigin(environment, cache, this::keys);
+      this.origin = new BucketOrigin(environment, clients, cache, this::keys);
     }
 
     @Nullable AccessKeys keys() {

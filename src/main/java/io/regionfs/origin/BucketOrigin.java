@@ -3,12 +3,13 @@ package io.regionfs.origin;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.bucket.AccessKeys;
 import io.regionfs.bucket.Authorities;
-import io.regionfs.bucket.Bucket;
 import io.regionfs.bucket.BucketAddress;
 import io.regionfs.bucket.BucketException;
 import io.regionfs.bucket.BucketException.Kind;
 import io.regionfs.bucket.Endpoint;
 import io.regionfs.bucket.Patience;
+import io.regionfs.bucket.ReadTarget;
+import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.bucket.StoredObject;
 import io.regionfs.data.ReadSink;
 import io.regionfs.model.Errno;
@@ -38,10 +39,13 @@ final class BucketOrigin implements Origin, AutoCloseable {
   /** The silence, and the slice, for nodes of 0.6.0. They give a call up after 10 s. */
   private static final Duration LEGACY_WAIT = Duration.ofSeconds(9);
 
+  private static final Duration LONGEST_PROBE = Duration.ofMinutes(1);
+
   /** For so long reads wait for keys, which may be on their way after a renewal or a restart. */
   private static final long RENEWAL_NANOS = Duration.ofSeconds(12).toNanos();
 
   private final Environment environment;
+  private final ReadableBucket.Clients clients;
   private final BucketRecord record;
   private final BucketAddress address;
   private final Supplier<@Nullable AccessKeys> keys;
@@ -57,13 +61,18 @@ final class BucketOrigin implements Origin, AutoCloseable {
   private final AtomicReference<@Nullable Long> keysBadSince = new AtomicReference<>();
 
   @GuardedBy("this")
-  private @Nullable Bucket client;
+  private @Nullable ReadableBucket client;
 
   /**
    * @param keys null while this host has none
    */
-  BucketOrigin(Environment environment, CacheRecord cache, Supplier<@Nullable AccessKeys> keys) {
+  BucketOrigin(
+      Environment environment,
+      ReadableBucket.Clients clients,
+      CacheRecord cache,
+      Supplier<@Nullable AccessKeys> keys) {
     this.environment = environment;
+    this.clients = clients;
     this.downloads = new BucketDownloads(environment);
     this.probes = new Workers(environment, "bucket-probe", 1);
     this.record = cache.getBucket();
@@ -89,15 +98,15 @@ final class BucketOrigin implements Origin, AutoCloseable {
     return known;
   }
 
-  private synchronized Bucket client() {
+  private synchronized ReadableBucket client() {
     if (client == null) {
-      client = new Bucket(address, endpointOf(record), this::requireKeys);
+      client = clients.open(address, endpointOf(record), this::requireKeys);
     }
     return client;
   }
 
   /** A host without keys does not load the SDK. */
-  private Bucket clientWith(Patience patience) throws BucketException {
+  private ReadableBucket clientWith(Patience patience) throws BucketException {
     var unused = requireKeys();
     return client().withPatience(patience);
   }
@@ -131,16 +140,22 @@ final class BucketOrigin implements Origin, AutoCloseable {
   public boolean read(CacheRecord cache, Origin.File file, OriginRead range, ReadSink sink) {
     try (BucketDownloads.Download download = downloadOf(file, range)) {
       StoredObject stored =
-          download.await(range.getLength(), isLegacy(range) ? LEGACY_WAIT : SLICE);
+          download.await(range.getLength(), sink, isLegacy(range) ? LEGACY_WAIT : SLICE);
       if (stored == null) {
         throw running(range);
       }
       onAnswer();
+      if (stored.etag().isEmpty()) {
+        throw new BucketException(
+            Kind.OTHER,
+            address.shown(stored.key())
+                + ": the answer has no ETag, so a change could not be noticed: check the server's proxies");
+      }
       Version found = BucketListing.versionOf(stored);
       boolean same =
           found.size() == file.version().size() && found.ctime() == file.version().ctime();
       if (same) {
-        download.deliver(range.getLength(), sink);
+        download.deliver(sink);
       }
       return same;
     } catch (IOException e) {
@@ -164,7 +179,7 @@ final class BucketOrigin implements Origin, AutoCloseable {
       throw new FsException(Errno.EAGAIN, String.valueOf(failed.getMessage()), failed);
     }
     Duration silence = isLegacy(range) ? LEGACY_WAIT : Duration.ofMillis(range.getSilenceMillis());
-    Bucket bucket = clientWith(new Patience(silence, 1, PATIENCE));
+    ReadableBucket bucket = clientWith(new Patience(silence, 1, PATIENCE));
     download =
         downloads.begin(
             file.inode(),
@@ -190,9 +205,11 @@ final class BucketOrigin implements Origin, AutoCloseable {
     if (probing.compareAndSet(false, true)) {
       probes.executeUnlessClosed(
           () -> {
-            try {
-              var unused = clientWith(Patience.PROBE).read(key, null, 0, ByteBuffer.allocate(1));
-              onAnswer();
+            try (ReadableBucket.Reader first = clientWith(Patience.PROBE).reader(key, null, 0, 1)) {
+              first.begin(ReadTarget.of(ByteBuffer.allocate(1)));
+              if (first.await(LONGEST_PROBE) != null) {
+                onAnswer();
+              }
             } catch (IOException e) {
               onFailure(e);
             } finally {

@@ -35,6 +35,28 @@ final class Destination implements ReadSink, AutoCloseable {
     }
   }
 
+  /**
+   * Writes a part of an answer, which counts only after {@link #acceptStaged}. One answer is staged
+   * at a time.
+   */
+  synchronized void stage(int position, byte[] source, int start, int length) {
+    if (open) {
+      Memory.put(address + position, source, start, length);
+    }
+  }
+
+  synchronized void acceptStaged(int length) {
+    boolean unused = claim(length);
+  }
+
+  /** Returns false if the staged bytes are gone. */
+  synchronized boolean copyStaged(long to, int length) {
+    if (open) {
+      Memory.copy(address, to, length);
+    }
+    return open;
+  }
+
   @GuardedBy("this")
   private boolean claim(int length) {
     if (!open) {

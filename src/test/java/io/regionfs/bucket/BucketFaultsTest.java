@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
@@ -256,5 +257,53 @@ class BucketFaultsTest {
     } finally {
       System.clearProperty("aws.configFile");
     }
+  }
+
+  @Test
+  void onlyAnUploadThatHasBrokenOffWaitsForContinue() throws IOException {
+    List<Boolean> announced = new CopyOnWriteArrayList<>();
+    server.rule =
+        call -> {
+          announced.add(call.getRequestHeaders().containsKey("Expect"));
+          if (announced.size() == 1) {
+            throw new IOException("the server hangs up");
+          }
+          return false;
+        };
+    for (int i = 0; i < 3; i++) {
+      bucket.put("new", ByteBuffer.allocate(2 << 20));
+    }
+    assertThat(announced).startsWith(false).containsOnlyOnce(true);
+  }
+
+  @Test
+  void aDirectoryBucketGetsItsSessionAndItsOwnChecksum() throws IOException {
+    Set<String> seen = ConcurrentHashMap.newKeySet();
+    server.rule =
+        call -> {
+          if (call.getRequestMethod().equals("PUT")) {
+            Stream.of("Content-MD5", "x-amz-checksum-crc32", "x-amz-s3session-token")
+                .filter(call.getRequestHeaders()::containsKey)
+                .forEach(seen::add);
+          }
+          return "session".equals(call.getRequestURI().getQuery())
+              && MockBucket.send(
+                  call,
+                  200,
+"""
+<CreateSessionResult><Credentials><SessionToken>t</SessionToken>
+<SecretAccessKey>s</SecretAccessKey><AccessKeyId>a</AccessKeyId>
+<Expiration>2100-01-01T00:00:00Z</Expiration></Credentials></CreateSessionResult>
+""");
+        };
+    try (Bucket express =
+        new Bucket(
+            BucketAddress.parse("s3://data--usw2-az1--x-s3"),
+            server.endpoint(),
+            () -> new AccessKeys("id", "secret", ""))) {
+      express.upload("new", 8_400_000, (part, position) -> {});
+    }
+    assertThat(server.objects.get("new")).hasSize(8_400_000);
+    assertThat(seen).containsOnly("x-amz-checksum-crc32", "x-amz-s3session-token");
   }
 }

@@ -97,7 +97,9 @@ class BucketTest {
             right.authorities()),
         S3Server.KEYS,
         "host name");
-    assertThat(Bucket.probe(bucket.address(), right.inRegion("other"), () -> S3Server.KEYS, true))
+    assertThat(
+            ReadableBucket.Clients.S3.probe(
+                bucket.address(), right.inRegion("other"), () -> S3Server.KEYS, true))
         .isEqualTo(right);
   }
 

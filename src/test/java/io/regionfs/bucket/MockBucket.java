@@ -117,7 +117,9 @@ public final class MockBucket implements AutoCloseable {
   }
 
   private static String keyOf(HttpExchange call) {
-    return call.getRequestURI().getPath().split("/", 3)[2];
+    String path = call.getRequestURI().getPath();
+    boolean virtual = String.valueOf(call.getRequestHeaders().getFirst("Host")).startsWith("data.");
+    return path.substring(virtual ? 1 : path.indexOf('/', 1) + 1);
   }
 
   private void change(HttpExchange call, byte[] body) throws IOException {

@@ -21,6 +21,7 @@ import csi.v1.IdentityGrpc;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.regionfs.bucket.AccessKeys;
+import io.regionfs.bucket.MockBucket;
 import io.regionfs.bucket.S3Server;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.posix.LibC;
@@ -34,9 +35,11 @@ import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -364,6 +367,49 @@ class CsiIT extends SharedCluster {
       csi.unpublish("bucket", target);
       csi.delete("bucket");
     }
+  }
+
+  @Test
+  void aSecretNamesTheProxyThePayerAndTheAddressingStyle() throws Exception {
+    try (MockBucket proxy = new MockBucket()) {
+      proxy.objects.put("f", new byte[3]);
+      Path secret = Files.createDirectories(cluster.directory.resolve("secrets/site"));
+      Files.writeString(secret.resolve("AWS_ENDPOINT_URL"), "http://localhost:1");
+      Files.writeString(secret.resolve("AWS_ACCESS_KEY_ID"), "id");
+      Files.writeString(secret.resolve("AWS_SECRET_ACCESS_KEY"), "secret");
+      Files.writeString(secret.resolve("AWS_S3_ADDRESSING_STYLE"), "virtual\n");
+      Files.writeString(secret.resolve("AWS_REQUEST_PAYER"), "yes");
+      changeLogin(proxy, secret, "user:first");
+      Map<String, String> parameters = Map.of("origin", "s3://data", "secret", "site");
+      assertRefused(
+          INVALID_ARGUMENT, "AWS_REQUEST_PAYER", () -> csi.create("site", MIB, parameters));
+      Files.writeString(secret.resolve("AWS_REQUEST_PAYER"), "requester");
+      csi.create("site", MIB, parameters);
+      csi.publish("site", target);
+
+      changeLogin(proxy, secret, "user:second");
+      awaitPassed(() -> sh("head -c 3 /dev/zero | cmp - pod/f").succeeded());
+      csi.unpublish("site", target);
+      csi.delete("site");
+    }
+  }
+
+  /** The proxy also insists on a virtual host, and on a reader who pays. */
+  private static void changeLogin(MockBucket proxy, Path secret, String login) throws IOException {
+    List<String> wanted =
+        List.of(
+            "data.localhost:1",
+            "requester",
+            "Basic " + Base64.getEncoder().encodeToString(login.getBytes(StandardCharsets.UTF_8)));
+    proxy.rule =
+        call ->
+            !Stream.of("Host", "x-amz-request-payer", "Proxy-Authorization")
+                    .map(call.getRequestHeaders()::getFirst)
+                    .toList()
+                    .equals(wanted)
+                && proxy.refuse(call, 407, "");
+    Files.writeString(
+        secret.resolve("HTTP_PROXY"), proxy.endpoint().url().replace("//", "//" + login + "@"));
   }
 
   @Test

@@ -13,6 +13,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.posix.Memory;
 import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedBucket;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -46,6 +47,19 @@ final class TestCache {
     host.files().sync();
     var unused =
         host.caches().add(new CacheMessages.Add(top.value(), origin.toString(), null, share, null));
+  }
+
+  /** Adds a cache of the cluster's bucket, without its files. */
+  TestCache(SimulatedCluster cluster, NodeHost host) {
+    this.cluster = cluster;
+    this.origin = Path.of("");
+    this.top = host.files().makeDirectory(InodeId.ROOT, Name.of("cache"), 0755, CALLER).inode();
+    host.files().sync();
+    var unused =
+        host.caches()
+            .add(
+                new CacheMessages.Add(
+                    top.value(), "s3://data", null, true, SimulatedBucket.ACCESS));
   }
 
   @CanIgnoreReturnValue

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.bucket.AccessKeys;
 import io.regionfs.bucket.MockBucket;
+import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -41,7 +42,10 @@ class BucketDownloadsTest {
     cache = record.build();
     origin =
         new BucketOrigin(
-            SystemEnvironment.ofProcess(), cache, () -> new AccessKeys("id", "secret", ""));
+            SystemEnvironment.ofProcess(),
+            ReadableBucket.Clients.S3,
+            cache,
+            () -> new AccessKeys("id", "secret", ""));
     OriginTree tree = origin.tree(cache);
     tree.load("a");
     file =
@@ -110,5 +114,19 @@ class BucketDownloadsTest {
     assertThat(read(STEP, false)).isEqualTo(Errno.EBUSY.code());
     answer.countDown();
     Polling.awaitPassed(() -> assertThat(read(0, true)).isZero());
+  }
+
+  @Test
+  void anAnswerWithoutAnEtagIsNoNewVersion() throws Exception {
+    server.rule =
+        call -> {
+          call.getResponseHeaders()
+              .set("Content-Range", "bytes 0-" + (bytes.length - 1) + "/" + bytes.length);
+          call.sendResponseHeaders(206, bytes.length);
+          call.getResponseBody().write(bytes);
+          call.close();
+          return true;
+        };
+    Polling.awaitPassed(() -> assertThat(read(0, true)).isEqualTo(Errno.ENXIO.code()));
   }
 }

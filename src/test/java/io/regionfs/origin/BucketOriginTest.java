@@ -1,6 +1,7 @@
 package io.regionfs.origin;
 
 import io.regionfs.bucket.Bucket;
+import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.bucket.S3Server;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.threads.SystemEnvironment;
@@ -24,7 +25,9 @@ class BucketOriginTest extends OriginContract {
     CacheRecord.Builder record = CacheRecord.newBuilder().setOrigin("s3://data/set");
     record.getBucketBuilder().setUrl(server.endpoint()).setRegion(S3Server.REGION);
     cache = record.build();
-    origin = new BucketOrigin(SystemEnvironment.ofProcess(), cache, () -> S3Server.KEYS);
+    origin =
+        new BucketOrigin(
+            SystemEnvironment.ofProcess(), ReadableBucket.Clients.S3, cache, () -> S3Server.KEYS);
   }
 
   @AfterAll

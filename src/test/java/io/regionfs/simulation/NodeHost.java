@@ -182,7 +182,7 @@ public final class NodeHost extends Host {
     LentMemory lent = core.openMemory(records, base());
     core.openHome();
     core.openFiles(false);
-    core.openCaches(Path.of("/"), ClusterSecret.none());
+    core.openCaches(Path.of("/"), ClusterSecret.none(), cluster.bucket.clientsOf(started));
     core.resume(lent.stillUsed());
     return core;
   }

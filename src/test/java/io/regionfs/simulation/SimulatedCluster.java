@@ -42,6 +42,7 @@ public final class SimulatedCluster implements AutoCloseable {
 
   public final Network network;
   public final Consensus consensus;
+  public final SimulatedBucket bucket = new SimulatedBucket();
   public final List<ReplicaHost> replicas = new ArrayList<>();
   public final List<NodeHost> nodes = new ArrayList<>();
 

@@ -5,6 +5,7 @@ import io.regionfs.bucket.Bucket;
 import io.regionfs.bucket.BucketAddress;
 import io.regionfs.bucket.BucketException;
 import io.regionfs.bucket.Endpoint;
+import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.bucket.UserProfile;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -101,7 +102,7 @@ public class BucketOptions {
 
   private static Endpoint located(BucketAddress address, Access access) {
     try {
-      return Bucket.probe(address, access.endpoint, access.keys, true);
+      return ReadableBucket.Clients.S3.probe(address, access.endpoint, access.keys, true);
     } catch (IOException e) {
       return access.endpoint; // the caller's requests are more patient, and report the failure
     }
