@@ -6,6 +6,7 @@ Each part in the files replaces that part in scripts/bench.d/published.json. The
 
 import argparse
 import json
+import math
 import re
 import statistics
 import sys
@@ -15,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import chart
-from rows import ALWAYS_SHOWN, JOB_CLUSTERS, JOBS, NEVER_SHOWN, PEERS, SECTIONS, SEVERAL_HOSTS, Section
+from rows import ALWAYS_SHOWN, JOB_CLUSTERS, JOBS, NEVER_SHOWN, PEERS, SECTIONS, SEVERAL_HOSTS, USES, Section
 
 BEGIN, END = "<!-- figures: written by scripts/bench.d/publish.py -->\n", "<!-- end of figures -->\n"
 STORE = "scripts/bench.d/published.json"
@@ -203,6 +204,25 @@ def summary(groups: Groups, picture: str, brief: bool = False) -> str:
     return f"{table(head, [each for each in lines if each])}\n\n![Speed-up over the fastest peer, for each workload]({picture})"
 
 
+def uses(rows: Sequence[Row]) -> list[str]:
+    figures = {row.name: row.values for row in rows}
+
+    def cell(name: str, filesystem: str = "regionfs") -> str:
+        values = figures.get(name, {})
+        seconds = values.get(f"{filesystem}_s")
+        return "" if seconds is None else f"{number(seconds)} s, {number(values[f'{filesystem}_MiB'])} MiB"
+
+    lines = []
+    for flow, label in USES.items():
+        if (root := f"uses_{flow}_root") in figures:
+            _, peer = min((figures[root].get(f"{peer}_s", math.inf), peer) for peer in PEERS)
+            users = [cell(f"uses_{flow}_user_{release}") for release in USERS]
+            lines.append([label, cell(root, "tmpfs"), cell(root), *users, cell(root, peer)])
+    section = section_of("uses_weights_root")
+    head = ["Step", "`/dev/shm`", "Root", *(f"User, Linux {release}" for release in USERS), "Fastest peer"]
+    return [f"## {section.title}", section.note, table(head, lines)] if lines else []
+
+
 def jobs(rows: Sequence[Row]) -> list[str]:
     cells = {row.name: row.figure("regionfs") for row in rows if row.name.startswith("jobs_")}
     if not cells:
@@ -231,7 +251,7 @@ def features(rows: Sequence[Row]) -> list[str]:
     """The chosen rows without a peer, and all that have missed their target: the choice must not hide a loss."""
     by_note: dict[str, list[list[str]]] = {"": []}
     for row in rows:
-        if "peer" not in row.values and (row.missed or row.name in ALWAYS_SHOWN):
+        if "peer" not in row.values and not row.name.startswith("uses_") and (row.missed or row.name in ALWAYS_SHOWN):
             by_note.setdefault(section_of(row.name).note, []).append([row.label, row.result()])
     tables = [f"{note}\n\n{table(['Measurement', 'Result'], lines)}".lstrip() for note, lines in by_note.items() if lines]
     return ["## Single features", *tables] if tables else []
@@ -246,7 +266,7 @@ def origins(parts: Parts) -> str:
 
 def page(parts: Parts, rows: Sequence[Row], groups: Groups) -> str:
     return "\n\n".join([
-        summary(groups, "peers.svg"), *jobs(rows), *programs(rows), *features(rows),
+        summary(groups, "peers.svg"), *uses(rows), *jobs(rows), *programs(rows), *features(rows),
         "The figures come from these runs of `scripts/bench`:", origins(parts)])
 
 

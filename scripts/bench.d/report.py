@@ -238,16 +238,21 @@ def lanes() -> None:
 
 
 def uses(flow: str) -> None:
-    def seconds(filesystem: str) -> float:
-        return median_of(lambda r: number(f"uses/{flow}.{filesystem}.{r}"))
+    def costs(filesystem: str, name: str) -> dict[str, float]:
+        def median(unit: str) -> float:
+            return median_of(lambda r: loaded(f"uses/{flow}.{filesystem}.{r}")[unit])
+
+        return {f"{name}_s": median("s"), f"{name}_MiB": round(median("MiB"))}
 
     measured = [name for name in Path(path("uses/done")).read_text().split() if there(f"uses/{flow}.{name}.1")]
-    beside = {f"{name}_s": seconds(name) for name in ("tmpfs", *measured) if name == "tmpfs" or name in PEERS}
+    beside = costs("tmpfs", "tmpfs")
+    for peer in (name for name in measured if name in PEERS):
+        beside |= costs(peer, peer)
     for ours in (name for name in measured if name not in PEERS):
         who, least = ("root", 1.2) if ours == "regionfs" else (ours, 0.8)
+        own = costs(ours, "regionfs")
         figures[f"uses_{flow}_{who}"] = {
-            "ratio": seconds("tmpfs") / seconds(ours), **({"at_least": least} if flow == "weights" else {}),
-            "regionfs_s": seconds(ours), **beside}
+            "ratio": beside["tmpfs_s"] / own["regionfs_s"], **({"at_least": least} if flow == "weights" else {}), **own, **beside}
 
 
 def evict(limit):

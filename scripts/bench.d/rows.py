@@ -106,7 +106,8 @@ SECTIONS = (
     Section("uses", "Checkpoints, weights and data sets", {
         f"uses_{flow}_{who}": f"{label}, {text}" for flow, label in USES.items()
         for who, text in (("root", "as root"), ("user_6.8", "as a user of Linux 6.8"), ("user_5.15", "as a user of Linux 5.15"))},
-        "Ratios are the speed to that of a tmpfs on each host. Weights reach it over one TCP connection."),
+        "Seconds, and the memory that each step adds on two hosts. Weights reach `/dev/shm` over one TCP connection; "
+        "samples of 110 KB are there already."),
     Section("sealed", "Sealed files", {
         "sealed_8_hosts": "8 hosts read one sealed file over 400 Mbit/s, time vs. one host",
         "sealed_home_sends": "bytes that the home sends meanwhile, to the file's size",

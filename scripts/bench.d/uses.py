@@ -1,7 +1,8 @@
-"""Runs steps of a training job in a directory, and prints their seconds.
+"""Runs steps of a training job in a directory, and prints their seconds and the memory that the machine has lost to them.
 
     uses.py REGIONFS SENDER-ADDRESS MIB DIRECTORY STEP...
 """
+import json
 import mmap
 import os
 import random
@@ -20,6 +21,8 @@ def write() -> None:
     with weights.open("wb") as file:
         for _ in range(mib):
             file.write(block)
+        file.flush()
+        os.fsync(file.fileno())
 
 
 def read() -> None:
@@ -55,8 +58,14 @@ def epoch() -> None:
     assert sum(len(sample.read_bytes()) for sample in samples) == mib << 19
 
 
+def used_mib() -> float:
+    """Every tmpfs, the page cache, and the heaps of all daemons."""
+    fields = dict(line.split()[:2] for line in Path("/proc/meminfo").read_text().splitlines())
+    return (int(fields["Cached:"]) + int(fields["AnonPages:"])) / 1024
+
+
 steps = {step.__name__: step for step in (write, read, prefetch, send, receive, touch, epoch)}
-start = time.perf_counter()
+before, start = used_mib(), time.perf_counter()
 for name in sys.argv[5:]:
     steps[name]()
-print(time.perf_counter() - start)
+print(json.dumps({"s": time.perf_counter() - start, "MiB": max(0, round(used_mib() - before))}))

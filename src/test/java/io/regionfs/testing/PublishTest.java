@@ -88,6 +88,20 @@ class PublishTest {
   }
 
   @Test
+  void aUseHasOneLineWithTheTimeAndMemoryOfEachFilesystem() throws Exception {
+    String uses =
+        """
+        "uses_weights_root": {"ratio": 2, "regionfs_s": 1, "regionfs_MiB": 64, "tmpfs_s": 2, "tmpfs_MiB": 65,
+                              "sshfs_s": 9, "sshfs_MiB": 66, "moosefs_s": 8, "moosefs_MiB": 67},
+        "uses_weights_user_6.8": {"ratio": 0.5, "at_least": 0.8, "regionfs_s": 4, "regionfs_MiB": 128}
+        """;
+    assertThat(publish(figures("abc1234", uses)).exit()).isZero();
+    assertThat(read(PAGE))
+        .containsOnlyOnce("send weights")
+        .contains("| 2 s, 65 MiB | 1 s, 64 MiB | 4 s, 128 MiB | 8 s, 67 MiB |");
+  }
+
+  @Test
   void aRunReplacesOnlyItsPartsAndMayHaveNewOnes() throws Exception {
     publish(figures("abc1234", COMPARED));
     assertThat(publish(figures("def5678", UNKNOWN_PART)).exit()).isZero();
