@@ -331,4 +331,34 @@ def epochs():
         free(lambda: list(readers.map(compare, os.listdir(there))))
 
 
+def kept_beyond_a_lease():
+    """A chmod ends the lease as a full table does. Changes must show although size and mtime are as before."""
+    def read():
+        with open(here, 'rb') as file:
+            return file.read()
+
+    def needs_no_read():
+        assert read() == data
+        os.chmod(there, os.stat(there).st_mode ^ 1)
+        before = cost()
+        assert read() == data
+        return cost() == before
+
+    data = os.urandom(10_000)
+    os.close(cached(data))
+    for path, truncates in (there, False), (here, False), (there, True), (here, True):
+        until('the pages outlast their lease', needs_no_read)
+        times = os.stat(path)
+        if truncates:
+            kept = len(data.rstrip(b'\0')) // 2
+            os.truncate(path, kept)
+            os.truncate(path, len(data))
+            data = data[:kept].ljust(len(data), b'\0')
+        else:
+            with open(path, 'r+b') as file, mmap.mmap(file.fileno(), 0) as pages:
+                pages[:] = data = os.urandom(len(data))
+        os.utime(path, ns=(times.st_atime_ns, times.st_mtime_ns))
+    until('the pages outlast their lease', needs_no_read)
+
+
 globals()[name]()

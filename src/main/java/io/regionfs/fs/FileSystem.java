@@ -227,6 +227,11 @@ public interface FileSystem {
    */
   long leasedNanos(InodeId inode);
 
+  /** See {@link io.regionfs.meta.Metadata#lossEpoch}. */
+  default long lossEpoch() {
+    return 0;
+  }
+
   /** Whether this node has a lease on the file, if only one under which other hosts write it. */
   default boolean isHeld(InodeId file) {
     return false;

@@ -711,6 +711,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @Override
+  public long lossEpoch() {
+    return metadata.lossEpoch();
+  }
+
+  @Override
   public boolean isHeld(InodeId file) {
     return metadata.isHeld(file);
   }

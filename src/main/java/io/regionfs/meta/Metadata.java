@@ -389,6 +389,14 @@ public interface Metadata extends AutoCloseable {
    */
   long leasedNanos(InodeId inode);
 
+  /**
+   * Grows before the next lease begins if a host may have lost bytes, which changes no attribute of
+   * their files.
+   */
+  default long lossEpoch() {
+    return 0;
+  }
+
   /** The attributes of an inode on which this node has a lease; otherwise null. */
   default @Nullable Attributes leasedAttributes(InodeId inode) {
     try {

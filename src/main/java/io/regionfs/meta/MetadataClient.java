@@ -490,6 +490,11 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
+  public long lossEpoch() {
+    return cache.lossEpoch();
+  }
+
+  @Override
   public void onBehalfOf(Requester requester, Runnable request) {
     commands.requesters().run(requester, request);
   }
@@ -615,7 +620,7 @@ public final class MetadataClient implements Metadata {
 
   /** As {@link FileCountsQuery}. */
   public FileGroups fileCounts(List<NodeId> nodes) {
-    FileCountsQuery.Builder query = FileCountsQuery.newBuilder();
+    FileCountsQuery.Builder query = FileCountsQuery.newBuilder().setWithCaches(true);
     nodes.forEach(node -> query.addNodes(node.value()));
     return ask(Query.newBuilder().setFileCounts(query)).getFileGroups();
   }

@@ -11,6 +11,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +50,7 @@ final class NodeCache {
 
   private final PackedFiles packed = new PackedFiles(Runtime.getRuntime().maxMemory() / 5);
   private final AtomicInteger eras = new AtomicInteger();
+  private final AtomicLong lossEpoch = new AtomicLong();
   private final NameFilters filters = new NameFilters();
   private final CacheGenerations generations = new CacheGenerations();
 
@@ -154,6 +156,11 @@ final class NodeCache {
     return store.term();
   }
 
+  /** See {@link Metadata#lossEpoch}. */
+  long lossEpoch() {
+    return lossEpoch.get();
+  }
+
   /** The number of cached inodes. */
   long size() {
     return store.size();
@@ -203,8 +210,7 @@ final class NodeCache {
    */
   void fill(Question question, Grant grant, InodeId inode, Consumer<CachedInode> part) {
     if (grant.getInodesCount() > 0) {
-      heard(grant.getTerm());
-      if (grant.getTerm() == question.store.term() && grants(grant, inode.value())) {
+      if (isOfThisTerm(question, grant) && grants(grant, inode.value())) {
         fillGranted(question, inode, part);
       }
     }
@@ -266,6 +272,8 @@ final class NodeCache {
   }
 
   boolean isOfThisTerm(Question question, Grant grant) {
+    lossEpoch.accumulateAndGet(
+        (grant.getTerm() << Integer.SIZE) + grant.getEndedHomes(), Math::max);
     heard(grant.getTerm());
     return grant.getTerm() == question.store.term();
   }

@@ -386,6 +386,7 @@ public final class CacheLeases {
 
   private void onHomeEnded(int node) {
     endedHomes.add(node);
+    granting.onHomeEnded();
     ticks.setWithin(TICK);
   }
 

@@ -34,6 +34,7 @@ final class Grants {
   private final RecallTracker recalls;
   private final UnloggedOpens opens;
   private final ServiceMetrics metrics;
+  private int endedHomes;
 
   Grants(
       Term term,
@@ -46,6 +47,11 @@ final class Grants {
     this.recalls = recalls;
     this.opens = opens;
     this.metrics = metrics;
+  }
+
+  /** Later grants tell that the pages from earlier leases may show lost bytes. */
+  void onHomeEnded() {
+    endedHomes++;
   }
 
   /** Adds the leases to the answer to a query. */
@@ -136,7 +142,11 @@ final class Grants {
 
   private Grant.Builder grant(
       Namespace names, LeaseHolder holder, List<Long> inodes, int most, boolean listed) {
-    Grant.Builder grant = Grant.newBuilder().setTerm(term.number()).setScarce(table.lacksRoom());
+    Grant.Builder grant =
+        Grant.newBuilder()
+            .setTerm(term.number())
+            .setScarce(table.lacksRoom())
+            .setEndedHomes(endedHomes);
     Set<Long> fenced = opens.fenced(names, holder.node());
     for (long inode : inodes) {
       if (grant.getInodesCount() < most

@@ -72,6 +72,10 @@ final class CachedFile {
 
   volatile boolean sealed;
 
+  /** As in {@link PageVersions}, of the file in this generation. */
+  @GuardedBy("this")
+  private long version = PageVersions.NONE;
+
   /** The attributes that the kernel was told last. */
   private volatile @Nullable Attributes told;
 
@@ -89,6 +93,7 @@ final class CachedFile {
   synchronized void opened(boolean write, int thread) {
     opens++;
     writers += write ? 1 : 0;
+    version = write ? PageVersions.NONE : version;
     usedBy(thread);
   }
 
@@ -192,10 +197,27 @@ final class CachedFile {
     }
   }
 
+  /** Takes the version that the file had in a generation. False if it may have changed since. */
+  synchronized boolean trySetVersion(long seen, long since) {
+    boolean valid = generation == since && writers == 0;
+    if (valid
+        && version
+            == PageVersions
+                .NONE) { // a later one may already have a loss whose recall is on its way
+      version = seen;
+    }
+    return valid;
+  }
+
+  synchronized long currentVersion() {
+    return current ? version : PageVersions.NONE;
+  }
+
   /** The pages may be stale from now on. Returns whether they were current. */
   synchronized boolean revoke() {
     boolean was = current;
     generation = generation + 1;
+    version = PageVersions.NONE;
     current = false;
     return was;
   }

@@ -8,8 +8,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files that are open through this node, and the closed ones of which the kernel has current
- * pages. The pages of any other file count as stale. Safe for use by many threads.
+ * The files that are open through this node, and some closed ones of which the kernel has current
+ * pages. The pages of any other file count as stale, unless {@link PageVersions} knows better. Safe
+ * for use by many threads.
  */
 final class CachedFiles {
   /** As many as the node has leases for: one for every 8 KiB of a small heap. */
@@ -22,11 +23,7 @@ final class CachedFiles {
   /** Files that were overwritten in large pieces. The last bits of a number are its index. */
   private final AtomicLongArray streamed = new AtomicLongArray(MOST_STREAMED);
 
-  /**
-   * Closed sealed files with current pages may be millions. Each is a bit in the word for 64 inode
-   * numbers.
-   */
-  private final ConcurrentHashMap<Long, Long> closedSealed = new ConcurrentHashMap<>();
+  final PageVersions versions = new PageVersions();
 
   private final MountedKernel kernel;
 
@@ -63,6 +60,9 @@ final class CachedFiles {
   }
 
   CachedFile open(InodeId inode, boolean write, int thread) {
+    if (write) {
+      versions.forget(inode);
+    }
     return hold(inode, file -> file.opened(write, thread));
   }
 
@@ -77,30 +77,13 @@ final class CachedFiles {
   }
 
   void release(CachedFile file) {
-    if (file.sealed && file.isCurrent()) {
-      closedSealed.merge(file.inode.value() / Long.SIZE, 1L << file.inode.value(), (a, b) -> a | b);
-    }
-    if (file.sealed && !file.isCurrent()) { // also if it was revoked just now
-      forgetSealed(file.inode);
+    long version = file.currentVersion();
+    if (version != PageVersions.NONE) {
+      versions.put(file.inode, version);
     }
     if (file.sealed || !file.isCurrent() || files.mappingCount() > MOST) {
       removeIfClosed(file.inode);
     }
-  }
-
-  /** Whether the pages of a sealed file have been current since it was closed. */
-  boolean isSealedCurrent(InodeId inode) {
-    return (closedSealed.getOrDefault(inode.value() / Long.SIZE, 0L) & (1L << inode.value())) != 0;
-  }
-
-  void forgetSealed(InodeId inode) {
-    long others = ~(1L << inode.value());
-    closedSealed.computeIfPresent(
-        inode.value() / Long.SIZE, (key, word) -> (word & others) == 0 ? null : word & others);
-  }
-
-  void forgetAllSealed() {
-    closedSealed.clear();
   }
 
   void removeIfClosed(InodeId inode) {

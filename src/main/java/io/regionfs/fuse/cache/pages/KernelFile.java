@@ -224,6 +224,13 @@ final class KernelFile {
     padding = 0;
   }
 
+  /** The kernel has pages from earlier opens, in which the file had this size too. */
+  synchronized void onPagesKept(long size) {
+    hasPages = true;
+    metEnd = Math.min(metEnd, size);
+    padding = Math.min(padding, size);
+  }
+
   /** An open with O_TRUNC is about to be answered, or has returned to its program. */
   synchronized void onEmptying(boolean begins) {
     emptying += begins ? 1 : -1;

@@ -23,9 +23,10 @@ import org.jspecify.annotations.Nullable;
  * Lets the kernel answer reads from its page cache, and never with stale bytes (decision 44).
  *
  * <p>A file's pages are <em>current</em> if the kernel has read all of them under a lease that has
- * not ended since, and this host has not written the file since. An open under a lease is
- * <em>cached</em>; it keeps the pages if they are current. Before each read through a cached
- * descriptor, the kernel asks for the attributes unless it has valid ones. So one rule is enough:
+ * not ended since, and this host has not written the file since. So they are if the file still has
+ * {@linkplain PageVersions their version}. An open under a lease is <em>cached</em>; it keeps the
+ * pages if they are current. Before each read through a cached descriptor, the kernel asks for the
+ * attributes unless it has valid ones. So one rule is enough:
  *
  * <p><b>While a file has cached descriptors, the kernel has valid attributes only if the pages are
  * current. Otherwise the node drops the pages before it answers the GETATTR of a read.</b>
@@ -214,8 +215,8 @@ public final class PageCache {
       } else if (cached || (stores && state.size.least() == 0)) {
         state.size.mayBe(KernelFile.ANY);
       }
-      if (cached && enabled && exact && known != null && known.isSealed()) {
-        beginSealed(known, generation);
+      if (cached && enabled && exact && known != null && !write) {
+        resumePages(known, generation);
       }
       // Pages that were read while nobody could change them have no twins.
       boolean current = !write && revalidation.isTrusted(state);
@@ -232,10 +233,14 @@ public final class PageCache {
       }
     }
 
-    private void beginSealed(Attributes known, long generation) {
-      state.sealed = true;
+    private void resumePages(Attributes known, long generation) {
+      state.sealed = known.isSealed();
       keepsPages |= known.hasOrigin(); // such an inode never had other bytes
-      if (files.isSealedCurrent(state.inode)) {
+      long version = PageVersions.of(known, fileSystem.lossEpoch());
+      if (state.trySetVersion(version, generation)
+          && !state.isCurrent()
+          && files.versions.has(state.inode, version)) {
+        state.size.onPagesKept(known.size());
         state.confirm(generation);
       }
     }
@@ -509,7 +514,7 @@ public final class PageCache {
   /** The lease has ended because of this node's own command. Does not wait. */
   public void revoke(InodeId inode) {
     CachedFile open = revoke(files.find(inode));
-    files.forgetSealed(inode);
+    files.versions.onLeaseEnded(inode);
     if (open != null) {
       unleased.willRead(open);
     }
@@ -518,7 +523,7 @@ public final class PageCache {
   /** The lease has ended, and another host may write the file next. Waits for a moment at most. */
   public void recall(InodeId inode) {
     CachedFile open = revoke(files.find(inode));
-    files.forgetSealed(inode);
+    files.versions.onLeaseEnded(inode);
     if (open != null) {
       unleased.drop(List.of(open));
     }
@@ -526,8 +531,8 @@ public final class PageCache {
 
   /** As {@link #recall}, for all files. */
   public void recallAll() {
+    files.versions.forgetAll();
     List<CachedFile> open = files.all().stream().filter(file -> revoke(file) != null).toList();
-    files.forgetAllSealed();
     if (!open.isEmpty()) {
       unleased.drop(open);
     }
@@ -535,7 +540,7 @@ public final class PageCache {
 
   /** The kernel has forgotten the inode, and with it the pages. */
   public void forgotten(InodeId inode) {
-    files.forgetSealed(inode);
+    files.versions.forget(inode);
     files.removeIfClosed(inode);
   }
 

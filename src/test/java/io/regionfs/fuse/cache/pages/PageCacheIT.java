@@ -85,6 +85,12 @@ class PageCacheIT extends SharedCluster {
     run("streamed");
   }
 
+  @Order(1)
+  @Test
+  void pagesOutlastTheirLeaseButNoChangeOfTheBytes() throws Exception {
+    run("kept_beyond_a_lease");
+  }
+
   @Order(2)
   @Test
   void aLostHomeIsNoticedAlthoughItsFileIsCached() throws Exception {
