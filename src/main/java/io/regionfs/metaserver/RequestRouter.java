@@ -15,10 +15,13 @@ import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.term.Proposals;
 import io.regionfs.metaserver.term.ServiceMetrics;
 import io.regionfs.model.Errno;
+import io.regionfs.proto.CacheList;
 import io.regionfs.proto.Membership;
+import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.ServiceReport;
+import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -121,7 +124,12 @@ final class RequestRouter {
       case FILE_COUNTS ->
           barrier
               .thenCompose(passed -> now.caches.answer(request))
-              .thenApply(now.absent::withTimes);
+              .thenApply(now.absent::withTimes)
+              .thenApply(
+                  counts ->
+                      request.getQuery().getFileCounts().getWithCaches()
+                          ? withCaches(now, counts)
+                          : counts);
       case CONFLICTING_LOCK ->
           barrier
               .thenCompose(passed -> now.caches.answer(request))
@@ -163,6 +171,27 @@ final class RequestRouter {
       case LEAVE -> now.members.leave(membership.getLeave());
       case MEMBERSHIP_NOT_SET -> refuse(Errno.EINVAL, "unknown membership call");
     };
+  }
+
+  /** Saves each scrape of each host three calls. */
+  private static Reply withCaches(LeaderState now, Reply counts) {
+    CacheList caches = cachesAfter(now, 0);
+    int count = caches.getCachesCount();
+    if (!counts.hasFileGroups()
+        || (count > 0
+            && cachesAfter(now, caches.getCaches(count - 1).getDirectory()).getCachesCount() > 0)) {
+      return counts;
+    }
+    Reply.Builder all = counts.toBuilder();
+    all.getFileGroupsBuilder()
+        .setCaches(caches)
+        .setEvicting(now.evictions.list().getEvictingDirectories());
+    Reply reply = all.build();
+    return reply.getSerializedSize() <= RpcTransport.MAX_CALL_BYTES / 2 ? reply : counts;
+  }
+
+  private static CacheList cachesAfter(LeaderState now, long directory) {
+    return now.term.names().query(Query.newBuilder().setCachesAfter(directory).build()).getCaches();
   }
 
   private Reply report(LeaderState now) {

@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -51,7 +52,7 @@ public final class ActivityReport implements AutoCloseable {
     this.troubles = new Troubles(deployment);
     this.metadata =
         new RenewedValue<>(
-            () -> metadata.ask(null, null).service(),
+            metadata::askService,
             FRESH,
             System::nanoTime,
             task -> DaemonThreads.execute(task, "metadata-report"));
@@ -80,7 +81,7 @@ public final class ActivityReport implements AutoCloseable {
 
   /** Asks the metadata service and all living nodes what is wrong. */
   public ClusterHealth health() {
-    return health(metadata.get(), List.of());
+    return health(metadata.get(), List.of(), peers::nodes);
   }
 
   /**
@@ -88,7 +89,12 @@ public final class ActivityReport implements AutoCloseable {
    * @param counted the hosts for which {@link HurtFiles#onlyAt} is needed
    */
   public ClusterHealth health(NodeStatus.Service service, List<NodeId> counted) {
-    List<ClusterNode> nodes = service.reachable() ? peers.freshNodes() : peers.lastNodes();
+    return health(service, counted, peers::freshNodes);
+  }
+
+  private ClusterHealth health(
+      NodeStatus.Service service, List<NodeId> counted, Supplier<List<ClusterNode>> listing) {
+    List<ClusterNode> nodes = service.reachable() ? listing.get() : peers.lastNodes();
     ActivityQuery query = ActivityQuery.newBuilder().setMostBusyFiles(HOT_FILES).build();
     return health(cluster.ask(nodes, query), service, counted, HOT_FILES);
   }
@@ -105,7 +111,7 @@ public final class ActivityReport implements AutoCloseable {
     return new ClusterHealth(
         troubles.of(hosts, files, service),
         files,
-        new CacheReport(peers).of(hosts, groups != null),
+        new CacheReport(peers).of(hosts, groups),
         new HotFiles(cluster, peers).of(hosts, hotFiles, groups != null));
   }
 

@@ -6,19 +6,21 @@ import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.proto.Activity;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.EvictingDirectory;
+import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.ListedCache;
 import io.regionfs.proto.ReplicaCounts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
 
 /** Sums up the caches of the cluster. What the service or a host does not tell is left out. */
 record CacheReport(KnownPeers peers) {
   /**
-   * @param askService false if it is known to be away
+   * @param counts null if the service is known to be away
    */
-  List<CacheUse> of(List<ClusterActivity.Host> hosts, boolean askService) {
+  List<CacheUse> of(List<ClusterActivity.Host> hosts, @Nullable FileGroups counts) {
     List<Activity> answers =
         hosts.stream().map(ClusterActivity.Host::activity).filter(Objects::nonNull).toList();
     List<CacheUse> caches = new ArrayList<>();
@@ -26,7 +28,10 @@ record CacheReport(KnownPeers peers) {
     if (replicas.files() + replicas.hits() + replicas.misses() > 0) {
       caches.add(replicas);
     }
-    if (askService) {
+    if (counts != null && counts.hasCaches()) {
+      counts.getCaches().getCachesList().forEach(one -> caches.add(origin(one, answers)));
+      counts.getEvicting().getDirectoriesList().forEach(one -> caches.add(evicting(one)));
+    } else if (counts != null) {
       peers.listOrNothing(MetadataClient::caches).forEach(one -> caches.add(origin(one, answers)));
       peers
           .listOrNothing(MetadataClient::evictingDirectories)

@@ -44,11 +44,19 @@ public final class MetadataReport {
 
   /** The parameters are those of {@link NodeStatus.Service}. */
   public Answer ask(@Nullable String clusterId, @Nullable Boolean embedded) {
+    return ask(clusterId, embedded, true);
+  }
+
+  NodeStatus.Service askService() {
+    return ask(null, null, false).service();
+  }
+
+  private Answer ask(@Nullable String clusterId, @Nullable Boolean embedded, boolean withHosts) {
     try {
       Metadata.ServiceReport counts = impatient.service();
-      Metadata.Space space = impatient.space();
+      Metadata.Space space = withHosts ? impatient.space() : null;
       List<HostMessages.Host> nodes =
-          impatient.nodes().stream().map(HostMessages.Host::of).toList();
+          withHosts ? impatient.nodes().stream().map(HostMessages.Host::of).toList() : List.of();
       ReplicaStates all = replicas();
       return new Answer(
           new NodeStatus.Service(
