@@ -8,10 +8,12 @@ import io.regionfs.model.NodeId;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.CacheOutcome;
 import io.regionfs.proto.CacheReply;
+import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.WantRange;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -61,12 +63,7 @@ public final class CacheCalls {
             () -> reply.addAllHolders(files.origins().load(call.getLoad())).build(),
             files.demanded());
       }
-      case JOIN -> {
-        if (call.getJoin().getNumber() != 0) {
-          audit.departures().watchedBy(new NodeId(call.getJoin().getNode()));
-        }
-        reply.addAllHolders(files.peers().tracker().join(call.getJoin()));
-      }
+      case JOIN -> reply.addAllHolders(join(call.getJoin()));
       case JOIN_ALL ->
           reply.addAllHolders(files.peers().tracker().joinAll(call.getJoinAll().getReplicasList()));
       case WATCH -> audit.departures().watchedBy(new NodeId(call.getWatch()));
@@ -81,6 +78,15 @@ public final class CacheCalls {
       case CALL_NOT_SET -> throw new FsException(Errno.EOPNOTSUPP, "an unknown call to the cache");
     }
     return CompletableFuture.completedFuture(reply.build());
+  }
+
+  /** As {@code CacheCall.join}. Does not wait. */
+  public List<CachedAt> join(CachedAt replica) {
+    audit.onUse();
+    if (replica.getNumber() != 0) {
+      audit.departures().watchedBy(new NodeId(replica.getNode()));
+    }
+    return files.peers().tracker().join(replica);
   }
 
   private CompletableFuture<CacheReply> want(WantRange range) {

@@ -2,6 +2,7 @@ package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -19,6 +20,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -143,8 +146,8 @@ final class Fetch {
 
   /**
    * Returns when the replica does not await the piece, or this fetch has ended. The calling thread
-   * fetches it, unless another is at that. An interrupt would fail all who wait, so this is not for
-   * the threads of programs.
+   * fetches it, unless another is at that. If it is interrupted, the others who wait go on without
+   * the piece.
    */
   void fetchNow(int piece) {
     boolean own;
@@ -155,12 +158,16 @@ final class Fetch {
       end = batchEnd(piece);
       done = own ? claim(piece, end) : need(piece);
     }
+    AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
     if (own) {
       try {
         startStreams();
       } finally {
-        queue.runNow(flight -> fetch(piece, end, flight));
+        queue.runNow(flight -> failure.set(fetch(piece, end, flight)));
       }
+    }
+    if (failure.get() instanceof FsException e && isInterrupt(e)) {
+      throw e;
     }
     await(done);
   }
@@ -214,7 +221,7 @@ final class Fetch {
       end = batchEnd(first);
       claim(first, end);
     }
-    boolean goesOn = fetch(first, end, flight);
+    boolean goesOn = fetch(first, end, flight) == null;
     synchronized (this) {
       streams--;
       if (goesOn) {
@@ -232,9 +239,9 @@ final class Fetch {
     return piece < replica.pieces() && !over ? piece : NONE;
   }
 
-  /** Fetches a batch that is claimed. Returns false if that fails. */
+  /** Fetches a batch that is claimed. Returns the failure, if there is one. */
   @CanIgnoreReturnValue
-  private boolean fetch(int first, int end, Flight flight) {
+  private @Nullable Throwable fetch(int first, int end, Flight flight) {
     queue.resize(flight, end - first);
     Upstream.Batch batch =
         upstream.batchUntil(Math.min(replica.file().size(), CachedReplica.startOf(end)));
@@ -243,18 +250,18 @@ final class Fetch {
       failure = failure != null ? failure : fetch(piece, batch);
       finish(piece, failure);
     }
-    return failure == null;
+    return failure;
   }
 
   /** Returns the failure, if there is one. */
   private @Nullable Throwable fetch(int piece, Upstream.Batch batch) {
     try {
       if (replica.awaits(piece)) {
-        threads.withBuffer(
-            buffer -> {
-              batch.read(CachedReplica.startOf(piece), replica.lengthOf(piece), buffer);
-              replica.put(piece, buffer.address());
-            });
+        Consumer<TransferBuffer> read =
+            buffer -> batch.read(CachedReplica.startOf(piece), replica.lengthOf(piece), buffer);
+        if (!replica.tryReceive(piece, read)) {
+          threads.withBuffer(read.andThen(buffer -> replica.put(piece, buffer.address())));
+        }
         queue.onArrived(replica.lengthOf(piece));
       }
       return null;
@@ -280,11 +287,15 @@ final class Fetch {
     if (replica.isWhole() || replica.isEvicted()) {
       endIfIdle(environment.nanos());
     }
-    if (failure == null) {
+    if (failure == null || isInterrupt(failure)) {
       claimed.complete(null);
     } else {
       claimed.completeExceptionally(failure);
     }
+  }
+
+  private static boolean isInterrupt(Throwable failure) {
+    return failure instanceof FsException e && e.errno() == Errno.EINTR;
   }
 
   /** Whether other bytes of a piece that has failed may still be read, from other hosts. */

@@ -1,5 +1,6 @@
 package io.regionfs.cache;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.NodeId;
@@ -8,7 +9,6 @@ import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
 import io.regionfs.store.PieceClaim;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,7 +56,17 @@ final class KeeperReads {
     private final Attributes file;
     private final NodeId keeper;
     private final Upstream upstream;
-    private final AtomicReference<byte @Nullable []> held = new AtomicReference<>();
+
+    /**
+     * The address of the file's bytes, or 0. On the heap, a few dozen samples would cause a
+     * collection.
+     */
+    @GuardedBy("this")
+    private long held;
+
+    @GuardedBy("this")
+    private boolean closed;
+
     private volatile boolean wasRead;
 
     private Reader(Attributes file, NodeId keeper, Upstream upstream) {
@@ -68,7 +78,7 @@ final class KeeperReads {
     /** ESTALE if no host has this version, and the origin has another. */
     void prepare() {
       boolean wanted = unread.get() < UNREAD_OPENS && hasRoom();
-      if (held.get() == null && (wanted || !isKept())) {
+      if (!isHeld() && (wanted || !isKept())) {
         hold(fetch());
       }
     }
@@ -86,33 +96,50 @@ final class KeeperReads {
     void read(long offset, int length, TransferBuffer buffer) {
       wasRead = true;
       unread.set(0);
-      byte[] bytes = held.get();
-      if (bytes == null) {
-        bytes = fetch();
+      if (!copyHeld(offset, length, buffer)) {
+        long bytes = fetch();
+        Memory.copy(bytes + offset, buffer.address(), length);
         hold(bytes);
       }
-      Memory.put(buffer.address(), bytes, (int) offset, length);
     }
 
-    private byte[] fetch() {
-      byte[] kept =
-          files.peers().isSilent(keeper)
-              ? null
-              : files.peers().regions().readSmallCached(file.inode(), keeper);
-      if (kept != null && kept.length == file.size()) {
-        cached.counts().peerBytes().add(kept.length);
-        return kept;
+    private synchronized boolean isHeld() {
+      return held != 0;
+    }
+
+    private synchronized boolean copyHeld(long offset, int length, TransferBuffer buffer) {
+      if (held != 0) {
+        Memory.copy(held + offset, buffer.address(), length);
       }
-      byte[] loaded = new byte[(int) file.size()];
+      return held != 0;
+    }
+
+    /** Returns memory with the bytes, which the caller passes to {@link #hold}. */
+    private long fetch() {
+      long bytes = Memory.allocate(file.size());
+      try {
+        fetchTo(bytes);
+        return bytes;
+      } catch (RuntimeException e) {
+        Memory.free(bytes);
+        throw e;
+      }
+    }
+
+    private void fetchTo(long bytes) {
+      if (!files.peers().isSilent(keeper)
+          && files.peers().regions().readSmallCached(file, keeper, bytes)) {
+        cached.counts().peerBytes().add(file.size());
+        return;
+      }
       files.withBuffer(
           buffer -> {
-            upstream.read(0, loaded.length, buffer);
-            Memory.get(buffer.address(), loaded, 0, loaded.length);
+            upstream.read(0, (int) file.size(), buffer);
+            Memory.copy(buffer.address(), bytes, file.size());
             if (upstream.hasReadOrigin()) {
               keepInstead(buffer);
             }
           });
-      return loaded;
     }
 
     /** The keeper is silent, or has no room. */
@@ -125,14 +152,20 @@ final class KeeperReads {
       }
     }
 
-    private void hold(byte[] bytes) {
-      if (hasRoom() && held.compareAndSet(null, bytes)) {
-        heldBytes.addAndGet(bytes.length);
+    private synchronized void hold(long bytes) {
+      if (held == 0 && !closed && hasRoom()) {
+        held = bytes;
+        heldBytes.addAndGet(file.size());
+      } else {
+        Memory.free(bytes);
       }
     }
 
-    void close() {
-      if (held.getAndSet(null) != null) {
+    synchronized void close() {
+      closed = true;
+      if (held != 0) {
+        Memory.free(held);
+        held = 0;
         heldBytes.addAndGet(-file.size());
       }
       if (!wasRead) {

@@ -95,7 +95,7 @@ final class PeerCopy implements AutoCloseable {
   }
 
   private boolean readSmall(TransferBuffer buffer) {
-    return Upstream.fill(file, buffer, peers.regions().readSmallCached(file.inode(), host));
+    return peers.regions().readSmallCached(file, host, buffer.address());
   }
 
   /**

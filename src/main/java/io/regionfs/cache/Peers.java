@@ -2,6 +2,7 @@ package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.SmallRead;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
@@ -218,6 +219,24 @@ final class Peers {
       failed(host, e);
     }
     return others(copies, living);
+  }
+
+  /**
+   * As {@link #join}, for a small file whose home tracks it. The first host gets the bytes with the
+   * same call.
+   */
+  SmallRead joinAndRead(Attributes file, long number, long address) {
+    List<NodeId> living = living();
+    NodeId home = file.home();
+    if (file.hasOrigin()
+        || file.layout().hasSeveralParts()
+        || home.equals(self)
+        || isSilent(home)
+        || !living.contains(home)) {
+      return new SmallRead(false, List.of());
+    }
+    SmallRead read = regions.joinAndReadSmall(file, own(file.inode(), number), address);
+    return new SmallRead(read.arrived(), others(read.holders(), living));
   }
 
   /**

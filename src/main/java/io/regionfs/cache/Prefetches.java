@@ -271,6 +271,9 @@ final class Prefetches implements AutoCloseable {
         return false;
       }
       replica = filling;
+      if (!tooLarge.contains(key.ticket)) {
+        filling.onWholePrefetch();
+      }
       for (int piece = claim.first(); piece < claim.end(); piece++) {
         while (filling.awaits(piece)) {
           files.fetchOf(filling).fetchNow(piece);

@@ -30,6 +30,8 @@ final class SealedRegion extends ReadOnlyRegion {
   /** Whether this open has been counted. */
   private final AtomicBoolean counted = new AtomicBoolean();
 
+  private volatile boolean paged;
+
   SealedRegion(SealedFiles files, CachedReplicas cached, Attributes file) {
     super(file);
     this.files = files;
@@ -66,6 +68,16 @@ final class SealedRegion extends ReadOnlyRegion {
       if (start > offset) {
         Memory.copy(staging.address(), staging.address() + start - offset, end - start);
       }
+    }
+    sink.accept(staging.address(), count);
+  }
+
+  @Override
+  public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    int count = ReadSink.readInto(this, offset, length, staging);
+    if (size() >= CachedReplica.PIECE_BYTES) {
+      paged = true;
+      cached.onPaged(file, offset, count); // after the answer, the file may be closed
     }
     sink.accept(staging.address(), count);
   }
@@ -121,7 +133,11 @@ final class SealedRegion extends ReadOnlyRegion {
     if (replica != null && replica.nextAwaited(0) < replica.pieces()) {
       Fetch fetch = files.fetchOf(replica);
       try {
-        fetch.await(fetch.need(offset, 1));
+        if (Upstream.isSmall(file) && !file.hasOrigin()) {
+          fetch.fetchNow(0); // two changes of threads would cost as much as the call
+        } else {
+          fetch.await(fetch.need(offset, 1));
+        }
       } catch (FsException e) {
         if (!Fetch.mayBePartlyLost(file, e)) {
           throw e;
@@ -163,6 +179,9 @@ final class SealedRegion extends ReadOnlyRegion {
   public void close() {
     if (atKeeper != null) {
       atKeeper.close();
+    }
+    if (paged) {
+      cached.onClosed(file);
     }
     upstream.close();
   }

@@ -3,6 +3,7 @@ package io.regionfs.cache;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
+import io.regionfs.data.SmallRead;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.NodeId;
@@ -100,6 +101,9 @@ final class Upstream implements AutoCloseable {
     /** As {@link Upstream#read}. */
     void read(long offset, int length, TransferBuffer buffer) {
       long start = environment.nanos();
+      if (isAllOfSmall(file, length) && readWhileJoining(buffer)) {
+        return;
+      }
       Range range = new Range(offset, length, until);
       atSource = atSource || !readPeers(range, buffer, start);
       if (atSource) {
@@ -113,6 +117,19 @@ final class Upstream implements AutoCloseable {
     return atOrigin.get() > 0
         ? OptionalLong.of(0)
         : copies.values().stream().flatMapToLong(peer -> peer.originIdleNanos().stream()).min();
+  }
+
+  private boolean readWhileJoining(TransferBuffer buffer) {
+    if (number == 0 || candidates.containsKey(CHAIN)) {
+      return false;
+    }
+    SmallRead read = peers.joinAndRead(file, number, buffer.address());
+    if (read.arrived()) {
+      files.counts().sourceBytes().add(file.size());
+    } else if (!read.holders().isEmpty()) {
+      joined(read.holders());
+    }
+    return read.arrived();
   }
 
   private boolean readPeers(Range range, TransferBuffer buffer, long start) {
@@ -194,7 +211,7 @@ final class Upstream implements AutoCloseable {
   }
 
   /** Returns false unless these are all bytes of the file. */
-  static boolean fill(Attributes file, TransferBuffer buffer, byte @Nullable [] whole) {
+  private static boolean fill(Attributes file, TransferBuffer buffer, byte @Nullable [] whole) {
     if (whole == null || whole.length != file.size()) {
       return false;
     }

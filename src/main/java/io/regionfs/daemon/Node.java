@@ -36,13 +36,13 @@ import io.regionfs.monitor.MetricsEndpoint;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.MemoryWatch;
 import io.regionfs.posix.Processes;
 import io.regionfs.proto.ProcessSite;
 import io.regionfs.restart.KeptConnection;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentStatus;
-import io.regionfs.store.MemoryCeiling;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Fabric;
@@ -205,7 +205,7 @@ public final class Node implements ServingProcess {
             state.isNew());
     core = new NodeCore(session, dispatcher, setup);
     LentMemory lent = core.openMemory(records, directory.base());
-    lent.cached().giveWayBy(MemoryCeiling::measureHost);
+    lent.cached().watch().follow(MemoryWatch::measureHost);
     lifetimes.add("fate of the memory", () -> settle(directory, lent, state));
     core.openHome(succession);
     NodeRestarts next =
@@ -214,7 +214,7 @@ public final class Node implements ServingProcess {
       restarts = lifetimes.add("restarts", next);
     }
     RegionFileSystem fileSystem = core.openFiles(directory.passThroughRefusal().isEmpty());
-    fileSystem.twins().giveWayOn(Path.of("/"));
+    fileSystem.twins().giveWayBy(lent.cached().watch());
     CacheControl caches = core.openCaches(options.mountPoint(), secret, ReadableBucket.Clients.S3);
     if (!mounts) {
       core.resume(lent.stillUsed());

@@ -12,8 +12,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Anonymous memory, registered as the local end of transfers. With the software device, a page
- * takes memory when it is first touched. An RDMA device locks all pages when they are registered.
+ * Mapped memory, registered as the local end of transfers. With the software device, a page takes
+ * memory when it is first touched. An RDMA device locks all pages when they are registered.
  */
 public final class MappedBuffer implements TransferBuffer {
   private static final int PAGE_BYTES = 4096;
@@ -41,7 +41,6 @@ public final class MappedBuffer implements TransferBuffer {
 
   /** ENOMEM if there is no memory, or the device cannot register it. */
   @MustBeClosed
-  @SuppressWarnings("MustBeClosedChecker") // the memory closes with the buffer
   public static MappedBuffer make(Fabric fabric, int bytes) {
     if (bytes <= 0) {
       throw new IllegalArgumentException("buffer of " + bytes + " bytes");
@@ -58,6 +57,17 @@ public final class MappedBuffer implements TransferBuffer {
     if (address == -1) {
       throw new FsException(Errno.ENOMEM, "cannot map " + mapped + " bytes");
     }
+    return adopt(fabric, address, mapped, bytes);
+  }
+
+  /** Registers a mapping, which ends with the buffer or with the failure. ENOMEM. */
+  @MustBeClosed
+  public static MappedBuffer adopt(Fabric fabric, long address, int bytes) {
+    return adopt(fabric, address, bytes, bytes);
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // the memory closes with the buffer
+  private static MappedBuffer adopt(Fabric fabric, long address, long mapped, int bytes) {
     try {
       RegisteredMemory memory = fabric.register(address, mapped, Access.LOCAL);
       return new MappedBuffer(address, mapped, bytes, memory.localKey(), memory);

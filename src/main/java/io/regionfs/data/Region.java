@@ -27,6 +27,11 @@ public interface Region extends AutoCloseable {
   /** Reads up to {@code length} bytes, fewer only at the end of the file; holes are zeros. */
   void read(long offset, int length, TransferBuffer staging, ReadSink sink);
 
+  /** As {@link #read}, for bytes that the kernel keeps in its page cache. */
+  default void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    read(offset, length, staging, sink);
+  }
+
   /**
    * Writes {@code length} bytes, starting {@code position} bytes into the buffer. The size grows
    * only after the data is in place. mtime and ctime become the current time. If the clock of the

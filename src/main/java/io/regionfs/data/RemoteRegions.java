@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -16,6 +17,7 @@ import io.regionfs.proto.BeginPart;
 import io.regionfs.proto.Borrow;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.CacheReply;
+import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.CopyPlace;
 import io.regionfs.proto.HandOver;
@@ -273,9 +275,21 @@ public final class RemoteRegions implements Regions {
     return smallFiles.read(files, home, ReadFiles.newBuilder());
   }
 
-  /** All bytes of a small file from a host's cached replica; null if it cannot send them now. */
-  public byte @Nullable [] readSmallCached(InodeId file, NodeId host) {
-    return smallFiles.read(List.of(file), host, ReadFiles.newBuilder().setCached(true)).get(file);
+  /**
+   * Reads all of a small file from a host's cached replica to an address. False if it cannot send
+   * them now.
+   */
+  public boolean readSmallCached(Attributes file, NodeId host, long address) {
+    ReadFiles.Builder ask = ReadFiles.newBuilder().addInodes(file.inode().value()).setCached(true);
+    return smallFiles.readTo(address, (int) file.size(), host, ask.build()).arrived();
+  }
+
+  /**
+   * Joins the chain of a small sealed file at its home, which sends the bytes to the first link.
+   */
+  public SmallRead joinAndReadSmall(Attributes file, CachedAt own, long address) {
+    ReadFiles.Builder ask = ReadFiles.newBuilder().addInodes(file.inode().value()).setJoin(own);
+    return smallFiles.readTo(address, (int) file.size(), file.home(), ask.build());
   }
 
   /** Whether {@link #readSmallCached} would find the file. */

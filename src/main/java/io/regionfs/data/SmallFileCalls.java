@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -81,17 +82,45 @@ final class SmallFileCalls implements AutoCloseable {
    * @param how the call without its files
    */
   Map<InodeId, byte[]> read(List<InodeId> inodes, NodeId home, ReadFiles.Builder how) {
-    ReadFiles files = how.addAllInodes(inodes.stream().map(InodeId::value).toList()).build();
     Map<InodeId, byte[]> found = new HashMap<>();
-    Long pause = refusing.get(home);
-    if (pause == null || homes.environment().nanos() - pause >= 0) {
-      homes.tryOnce(home, link -> read(link, home, files, found));
-    }
+    how.addAllInodes(inodes.stream().map(InodeId::value).toList());
+    call(home, how.build(), (reply, staged) -> unpack(reply, staged, found));
     return found;
   }
 
-  private FileBytesList read(
-      HomeConnection link, NodeId home, ReadFiles files, Map<InodeId, byte[]> found)
+  /** Reads one file of a known length to an address, without a copy on the heap. */
+  SmallRead readTo(long address, int length, NodeId home, ReadFiles file) {
+    SmallRead[] outcome = {new SmallRead(false, List.of())};
+    call(
+        home,
+        file,
+        (reply, staged) -> {
+          FileBytes bytes = reply.getFilesCount() == 1 ? reply.getFiles(0) : null;
+          boolean whole =
+              bytes != null && (staged != 0 ? bytes.getLength() : bytes.getData().size()) == length;
+          if (whole && staged != 0) {
+            Memory.copy(staged, address, length);
+          } else if (whole) {
+            Memory.put(address, reply.getFiles(0).getData().toByteArray(), 0, length);
+          }
+          outcome[0] = new SmallRead(whole, reply.getHoldersList());
+        });
+    return outcome[0];
+  }
+
+  /**
+   * @param taker unless the call fails, gets the reply, and the address of the bytes or 0 if the
+   *     reply has them
+   */
+  private void call(NodeId home, ReadFiles files, ObjLongConsumer<FileBytesList> taker) {
+    Long pause = refusing.get(home);
+    if (pause == null || homes.environment().nanos() - pause >= 0) {
+      homes.tryOnce(home, link -> call(link, home, files, taker));
+    }
+  }
+
+  private FileBytesList call(
+      HomeConnection link, NodeId home, ReadFiles files, ObjLongConsumer<FileBytesList> taker)
       throws RpcException, TransferException, InterruptedException {
     MappedBuffer buffer = takeBuffer();
     try {
@@ -101,13 +130,13 @@ final class SmallFileCalls implements AutoCloseable {
         transfer(link, reply, buffer);
         done(home, reply.getStaged().getToken());
         if (homes.environment().nanos() - asked < STAGED_NANOS) {
-          unpack(reply, buffer, found);
+          taker.accept(reply, buffer.address());
         }
       } else {
         for (FileBytes file : reply.getFilesList()) {
-          found.put(new InodeId(file.getInode()), file.getData().toByteArray());
           homes.traffic().calls().read(file.getData().size());
         }
+        taker.accept(reply, 0);
       }
       return reply;
     } finally {
@@ -146,12 +175,14 @@ final class SmallFileCalls implements AutoCloseable {
     homes.traffic().oneSided().read(bytes);
   }
 
-  private static void unpack(FileBytesList reply, MappedBuffer buffer, Map<InodeId, byte[]> found) {
-    long address = buffer.address();
+  private static void unpack(FileBytesList reply, long staged, Map<InodeId, byte[]> found) {
+    long address = staged;
     for (FileBytes file : reply.getFilesList()) {
-      byte[] bytes = new byte[file.getLength()];
-      Memory.get(address, bytes, 0, bytes.length);
-      address += bytes.length;
+      byte[] bytes = staged == 0 ? file.getData().toByteArray() : new byte[file.getLength()];
+      if (staged != 0) {
+        Memory.get(address, bytes, 0, bytes.length);
+        address += bytes.length;
+      }
       found.put(new InodeId(file.getInode()), bytes);
     }
   }

@@ -32,7 +32,6 @@ import io.regionfs.proto.WriteLeaseEnd;
 import io.regionfs.replication.Backup;
 import io.regionfs.replication.PrimaryReplica;
 import io.regionfs.replication.WriteLeaseHolder;
-import io.regionfs.rpc.RpcTransport;
 import io.regionfs.store.AppendLock;
 import io.regionfs.store.AppendLog;
 import io.regionfs.store.BackupReplicas;
@@ -102,15 +101,16 @@ final class DataCalls {
     };
   }
 
-  /** One file that fits the reply needs no registered memory. */
   private boolean canReadAtOnce(ReadFiles ask) {
+    if (ask.getInodesCount() != 1 || !memory.smallFiles().keepsReleased(ask)) {
+      return false;
+    }
+    InodeId inode = new InodeId(ask.getInodes(0));
     LentRegion region =
-        ask.getInodesCount() == 1 && ask.getReleasedCount() == 0 && !ask.getCached()
-            ? memory.findOrNull(new InodeId(ask.getInodes(0)))
-            : null;
+        ask.getCached() ? memory.cached().findWhole(inode) : memory.findOrNull(inode);
     return region != null
         && !region.isBusy()
-        && region.slot().size() <= RpcTransport.MAX_MESSAGE_BYTES / 2;
+        && memory.smallFiles().isQuick(ask, region.slot().size());
   }
 
   private boolean canAppendAtOnce(HomeCall call) {

@@ -10,6 +10,8 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Borrow;
 import io.regionfs.proto.CacheReply;
+import io.regionfs.proto.CachedAt;
+import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -22,6 +24,7 @@ import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
 import java.time.Duration;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
@@ -309,6 +312,10 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       }
       changes.admit(request);
       catchUp(call);
+      List<CachedAt> holders = joinToRead(call);
+      if (!holders.isEmpty()) {
+        return HomeReplies.files(FileBytesList.newBuilder().addAllHolders(holders));
+      }
       if (AdminCalls.answers(call)) {
         return adminCalls.answer(call);
       }
@@ -318,6 +325,14 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     } catch (RuntimeException e) {
       return failure(call, e);
     }
+  }
+
+  /** The hosts that are to send a small sealed file instead of this one. */
+  private List<CachedAt> joinToRead(HomeCall call) {
+    CacheCalls known = cache;
+    return known != null && call.getReadFiles().hasJoin()
+        ? known.join(call.getReadFiles().getJoin())
+        : List.of();
   }
 
   /** Changes of a backup may wait in a journal. They come before any call that could miss them. */
@@ -339,8 +354,8 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   /** Whether a host that may not change anything may make this call. */
   private static boolean isReading(HomeCall call) {
     return switch (call.getCallCase()) {
-      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, FIND_MISSING, EQUAL_BACKUPS, RETURN_LOAN ->
-          true;
+      case ATTACH, STAT, SEEK, DESCRIBE, FIND_MISSING, EQUAL_BACKUPS, RETURN_LOAN -> true;
+      case READ_FILES -> call.getReadFiles().getJoin().getNumber() == 0;
       case CACHE -> CacheCalls.isReading(call.getCache());
       case EXPOSE -> !call.getExpose().getWrite();
       default -> false;

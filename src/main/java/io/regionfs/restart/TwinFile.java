@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
@@ -35,20 +36,28 @@ public final class TwinFile implements AutoCloseable {
   private static final String INHERITED = "twins.old";
 
   private final int file;
+  private final FileStore tmpfs;
 
   /** Takes a twin. The bytes are valid during the call. */
   public interface Reader {
     void twin(InodeId inode, long page, long bytes, int zeroedFrom);
   }
 
-  private TwinFile(int file) {
+  private TwinFile(FileStore tmpfs, int file) {
+    this.tmpfs = tmpfs;
     this.file = file;
+  }
+
+  public FileStore tmpfs() {
+    return tmpfs;
   }
 
   /** Begins an empty file. The caller closes it. */
   public static TwinFile create(Path directory) throws IOException {
     Files.deleteIfExists(directory.resolve(CURRENT));
-    return new TwinFile(SharedFiles.open(directory.resolve(CURRENT), LibC.O_CREAT | LibC.O_EXCL));
+    return new TwinFile(
+        Files.getFileStore(directory),
+        SharedFiles.open(directory.resolve(CURRENT), LibC.O_CREAT | LibC.O_EXCL));
   }
 
   /**

@@ -196,19 +196,35 @@ public final class BackingFiles {
   }
 
   private boolean fillMapped(int fd, long offset, long source, int bytes) {
+    long address = mapToFill(fd, offset, bytes);
+    if (address != 0) {
+      Memory.copy(source, address, bytes);
+      C.munmap(address, bytes);
+    }
+    return address != 0;
+  }
+
+  boolean makesHugePages() {
+    return makesHugePages;
+  }
+
+  /**
+   * Gives memory to a hole, and maps it. Returns 0 if that fails; the range may have some memory
+   * then.
+   */
+  long mapToFill(int fd, long offset, int bytes) {
     long address = C.mmap(0, bytes, LibC.PROT_READ | LibC.PROT_WRITE, LibC.MAP_SHARED, fd, offset);
     if (address == -1) {
-      return false;
+      return 0;
     }
     if (makesHugePages && bytes == Pages.HUGE_BYTES) {
       var unused = C.madvise(address, bytes, MADV_HUGEPAGE);
     }
-    boolean populated = C.madvise(address, bytes, LibC.MADV_POPULATE_WRITE) == 0;
-    if (populated) {
-      Memory.copy(source, address, bytes);
+    if (C.madvise(address, bytes, LibC.MADV_POPULATE_WRITE) != 0) {
+      C.munmap(address, bytes);
+      return 0;
     }
-    C.munmap(address, bytes);
-    return populated;
+    return address;
   }
 
   private static void write(int fd, InodeId inode, long offset, long address, int bytes) {
@@ -224,17 +240,13 @@ public final class BackingFiles {
     }
   }
 
-  /** Reads the first bytes of the file. */
-  byte[] read(InodeId inode, int length) {
-    byte[] bytes = new byte[length];
-    long buffer = Memory.allocate(Math.max(1, length));
-    try {
-      use(inode, 0, fd -> check("pread", inode, C.pread(fd, buffer, length, 0)));
-      Memory.get(buffer, bytes, 0, length);
-      return bytes;
-    } finally {
-      Memory.free(buffer);
-    }
+  /**
+   * Reads the first bytes of a region, and returns their number. Those beyond its file are zeros.
+   */
+  int readStart(InodeId inode, long address, int length) {
+    long read = use(inode, 0, fd -> check("pread", inode, C.pread(fd, address, length, 0)));
+    Memory.fill(address + read, length - read, (byte) 0);
+    return length;
   }
 
   /** Frees the memory of a range, which must consist of whole pages. */

@@ -29,6 +29,8 @@ final class CachedPiece {
   /** Until then a reader is expected for its unread bytes. */
   long expectedUntilNanos;
 
+  private int pagedBytes;
+
   CachedPiece(CachedReplica replica, int index) {
     this.replica = replica;
     this.index = index;
@@ -40,6 +42,25 @@ final class CachedPiece {
 
   long bytes() {
     return Pages.up(replica.lengthOf(index));
+  }
+
+  /**
+   * The kernel has read bytes into its page cache. Returns true each time they add up to the piece.
+   */
+  boolean countPaged(int length) {
+    pagedBytes += length;
+    boolean whole = pagedBytes >= replica.lengthOf(index);
+    pagedBytes = whole ? 0 : pagedBytes;
+    return whole;
+  }
+
+  /** Whether it is this host's share of a cache that may be larger than any host. */
+  boolean isKeptForCluster() {
+    return replica.cache() != null && !duplicate && !replica.isOfWholePrefetch();
+  }
+
+  boolean isAwaited() {
+    return state == State.AWAITED;
   }
 
   boolean isExpected(long nowNanos) {

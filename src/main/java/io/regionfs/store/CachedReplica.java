@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,6 +62,8 @@ public final class CachedReplica {
 
   /** Of the latest prefetch that has asked for it; 0: none has. */
   private volatile long ticket;
+
+  private volatile boolean ofWholePrefetch;
 
   private final @Nullable InodeId cache;
 
@@ -208,11 +211,42 @@ public final class CachedReplica {
    */
   public void put(int index, long address) {
     CachedPiece piece = piece(index);
-    if (piece == null) {
-      return;
+    if (piece != null) {
+      store(piece, () -> memory.store(startOf(index), lengthOf(index), address, piece::isAwaited));
     }
+  }
+
+  /**
+   * As {@link #put}, but the source writes into the piece's own memory. Its failure is passed on.
+   *
+   * @return false if the source was not asked, and the piece needs a buffer
+   */
+  public boolean tryReceive(int index, Consumer<TransferBuffer> source) {
+    CachedPiece piece = piece(index);
+    if (piece == null || lengthOf(index) < PIECE_BYTES) {
+      return false;
+    }
+    try (PieceMemory.Landing landing = tryMap(piece)) {
+      if (landing == null) {
+        return false;
+      }
+      landing.fillBy(source);
+    }
+    store(piece, () -> memory.publish(startOf(index), startOf(index + 1), piece::isAwaited));
+    return true;
+  }
+
+  private PieceMemory.@Nullable Landing tryMap(CachedPiece piece) {
     try {
-      memory.store(startOf(index), lengthOf(index), address, () -> piece.state == State.AWAITED);
+      return memory.tryMap(owner.fabric(), startOf(piece.index), piece::isAwaited);
+    } catch (FsException e) {
+      return null; // put reports it, unless only the registration has failed
+    }
+  }
+
+  private void store(CachedPiece piece, Runnable inMemory) {
+    try {
+      inMemory.run();
     } catch (FsException e) {
       owner.failed(this, e);
       return;
@@ -220,8 +254,8 @@ public final class CachedReplica {
     synchronized (this) {
       if (piece.state == State.AWAITED) {
         piece.state = State.PRESENT;
-        awaited.remove(index);
-        presentBytes += lengthOf(index);
+        awaited.remove(piece.index);
+        presentBytes += lengthOf(piece.index);
       }
     }
   }
@@ -328,6 +362,15 @@ public final class CachedReplica {
   public void askedForBy(long prefetch) {
     ticket = prefetch;
     failure = null;
+  }
+
+  /** This host has room for all files of the prefetch that has asked for it. */
+  public void onWholePrefetch() {
+    ofWholePrefetch = true;
+  }
+
+  boolean isOfWholePrefetch() {
+    return ofWholePrefetch;
   }
 
   /** Returns false if it is held, or was evicted before. The caller then frees the memory. */

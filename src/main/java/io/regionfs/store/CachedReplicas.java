@@ -1,9 +1,11 @@
 package io.regionfs.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.MemoryWatch;
 import io.regionfs.store.PieceClaim.Reason;
 import io.regionfs.threads.DeferredTask;
 import io.regionfs.verbs.Fabric;
@@ -29,7 +31,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The cached replicas of this host. They borrow the memory that the {@link Budget} has left, and
- * are evicted when regions or {@linkplain MemoryCeiling programs} need it. They end with this
+ * are evicted when regions or {@linkplain MemoryWatch programs} need it. They end with this
  * process.
  *
  * <p>The monitor guards which replicas and pieces exist, and comes before that of a replica.
@@ -60,14 +62,26 @@ public final class CachedReplicas implements AutoCloseable {
   private final Set<CachedReplica> perhapsHeld = ConcurrentHashMap.newKeySet();
 
   private final DeferredTask trimmer;
-  private final MemoryCeiling ceiling;
+  private final MemoryWatch watch;
+  private final MemoryWatch.Share share;
+
+  /**
+   * What regions and replicas may have together before they take what programs want. Only replicas
+   * obey it.
+   */
+  private volatile long ceilingBytes = Long.MAX_VALUE / 2;
+
+  @GuardedBy("this")
+  private final PagedFiles paged = new PagedFiles(replicas::get);
+
   private volatile Runnable freeBuffers = () -> {};
 
   /** The tmpfs of the regions; null if others use it too, and the kernel writes nothing there. */
   private final @Nullable FileStore lentTmpfs;
 
   @GuardedBy("this")
-  private final EvictionOrder order = new EvictionOrder(this::roomBytes);
+  private final EvictionOrder order =
+      new EvictionOrder(() -> Math.min(roomBytes(), roomBesidePages()));
 
   /** Files whose evicted replica still has the name that a new one would get. */
   @GuardedBy("this")
@@ -101,7 +115,8 @@ public final class CachedReplicas implements AutoCloseable {
     this.options = options;
     this.fabric = fabric;
     this.host = host;
-    this.ceiling = new MemoryCeiling(host.environment(), host.budget());
+    this.watch = new MemoryWatch(host.environment());
+    this.share = watch.add(new Watched());
     this.trimmer = new DeferredTask(host.environment(), "cache-trim", this::trim);
     this.lentTmpfs =
         options.files().equals(options.directory()) ? null : Files.getFileStore(options.files());
@@ -110,10 +125,41 @@ public final class CachedReplicas implements AutoCloseable {
     host.budget().watchBy(this::requestTrim);
   }
 
-  /** From now on, replicas use only the memory that the gauge calls spare. */
-  public void giveWayBy(MemoryCeiling.Gauge gauge) {
-    ceiling.follow(gauge);
-    requestTrim();
+  /** Replicas are the first to give way. The watch closes with this object. */
+  public MemoryWatch watch() {
+    return watch;
+  }
+
+  private final class Watched implements MemoryWatch.Cache {
+    @Override
+    public @Nullable FileStore sharedTmpfs() throws IOException {
+      synchronized (CachedReplicas.this) {
+        return closed ? null : memory().sharedTmpfs();
+      }
+    }
+
+    /** Pieces that are admitted but still awaited have no memory yet. */
+    @Override
+    public long usedBytes() {
+      CacheMemory made = memory;
+      return host.budget().usedBytes() + (made == null ? 0 : made.usedBytes());
+    }
+
+    @Override
+    public long droppableBytes() {
+      return Math.max(0, bytes.get() - heldBytes);
+    }
+
+    @Override
+    public void limitTo(long limit) {
+      ceilingBytes = limit;
+    }
+
+    @Override
+    public void shrink() {
+      boolean unused = reclaim();
+      freeBuffersIfNoRoom();
+    }
   }
 
   /** Sets what frees further memory when evicting all replicas is not enough. */
@@ -123,23 +169,13 @@ public final class CachedReplicas implements AutoCloseable {
 
   /** To be called before a decision by {@link #roomBytes} or {@link #freeBytes}. */
   public void measureRoom() {
-    if (!ceiling.isDue()) {
-      return;
+    if (share.measureIfDue()) {
+      freeBuffersIfNoRoom();
     }
-    CacheMemory made;
-    synchronized (this) {
-      if (closed) {
-        return;
-      }
-      try {
-        made = memory();
-      } catch (IOException e) {
-        LOG.debug("No replica can be made", e); // the next claim reports it
-        return;
-      }
-    }
-    ceiling.measureIfDue(made);
-    if (ceiling.bytes() < host.budget().usedBytes() + heldBytes) {
+  }
+
+  private void freeBuffersIfNoRoom() {
+    if (ceilingBytes < host.budget().usedBytes() + heldBytes) {
       freeBuffers.run();
     }
   }
@@ -152,6 +188,11 @@ public final class CachedReplicas implements AutoCloseable {
   public @Nullable LentRegion region(InodeId inode, long number) {
     CachedReplica replica = find(inode);
     return replica != null && replica.number() == number ? replica.region() : null;
+  }
+
+  public @Nullable LentRegion findWhole(InodeId inode) {
+    CachedReplica replica = find(inode);
+    return replica != null && replica.isWhole() ? replica.region() : null;
   }
 
   /** For a peer that reads all of a small file. Null unless it has a whole replica here. */
@@ -181,6 +222,10 @@ public final class CachedReplicas implements AutoCloseable {
     whenEvicted = listener;
   }
 
+  Fabric fabric() {
+    return fabric;
+  }
+
   public Counts counts() {
     return counts;
   }
@@ -206,6 +251,31 @@ public final class CachedReplicas implements AutoCloseable {
       piece.unreadBytes = Math.max(0, piece.unreadBytes - length);
       order.used(piece);
     }
+  }
+
+  /** The kernel has read a range into its page cache. {@link #onClosed} has to follow. */
+  public void onPaged(Attributes file, long offset, int length) {
+    List<Runnable> freeing = new ArrayList<>();
+    synchronized (this) {
+      CachedReplica reading = find(file.inode());
+      boolean goesOn = paged.onPaged(file, offset, length);
+      while (goesOn && reading != null && bytes.get() > Math.max(heldBytes, roomBesidePages())) {
+        List<CachedPiece> eldest = order.victims(1, one -> false, one -> false);
+        CachedPiece victim = eldest.isEmpty() ? null : paged.victim(eldest.get(0), reading);
+        goesOn = victim != null && evict(List.of(victim), null, freeing) > 0;
+      }
+    }
+    freeing.forEach(Runnable::run);
+  }
+
+  /** No program of this host has the file open or mapped any more. */
+  public synchronized void onClosed(Attributes file) {
+    paged.onClosed(file);
+  }
+
+  private synchronized long roomBesidePages() {
+    long room = ceilingBytes - host.budget().usedBytes();
+    return room - paged.neededOf(room);
   }
 
   /** The piece gets its bytes from the origin, so no other host has them. */
@@ -235,6 +305,7 @@ public final class CachedReplicas implements AutoCloseable {
     } finally {
       freeing.forEach(Runnable::run);
       requestTrim();
+      share.watch();
     }
   }
 
@@ -326,7 +397,7 @@ public final class CachedReplicas implements AutoCloseable {
   /** The memory that regions and programs leave to replicas. */
   public long roomBytes() {
     return Math.max(
-        0, Math.min(host.budget().limitBytes(), ceiling.bytes()) - host.budget().usedBytes());
+        0, Math.min(host.budget().limitBytes(), ceilingBytes) - host.budget().usedBytes());
   }
 
   /** What new replicas can get without an eviction. */
@@ -336,7 +407,7 @@ public final class CachedReplicas implements AutoCloseable {
 
   /** By how much regions and replicas together are too large; negative: what is free. */
   private long excessBytes() {
-    return Math.max(overBudgetBytes(), host.budget().usedBytes() + bytes.get() - ceiling.bytes());
+    return Math.max(overBudgetBytes(), host.budget().usedBytes() + bytes.get() - ceilingBytes);
   }
 
   private long overBudgetBytes() {
@@ -503,10 +574,7 @@ public final class CachedReplicas implements AutoCloseable {
         uncountedBytes = 0;
       }
       countHeld();
-      if (bytes.get() > 0) {
-        measureRoom();
-        ceiling.untilDue().ifPresent(trimmer::runWithin);
-      }
+      share.watch();
       boolean unused = reclaim();
     } catch (IOException | RuntimeException e) {
       LOG.warn("Cached copies are not trimmed now", e);
@@ -575,6 +643,7 @@ public final class CachedReplicas implements AutoCloseable {
     synchronized (this) {
       closed = true;
     }
+    watch.close();
     trimmer.close();
     for (CachedReplica replica : all()) {
       replica.evictAnyway();

@@ -212,22 +212,23 @@ public final class LentRegion {
   }
 
   /**
-   * All bytes of a region that nobody writes. Null if it has more than {@code most}, or if programs
-   * of this host may change it through the kernel.
+   * Copies all bytes of a region that nobody writes, and returns their number. -1 if it has more
+   * than {@code most}, or if programs of this host may change it through the kernel.
    */
-  public byte @Nullable [] copy(int most) {
+  int copyTo(long address, int most) {
     if (!lock.sharedIfAlive()) {
-      return null;
+      return -1;
     }
     try {
       long size = slot.size();
       // The only direct copies are cached replicas, which no program writes.
-      return (lentSlot.direct() != null && slot.state() != Slot.IS_COPY)
-              || size > most
-              || lock.refusesEverything()
-              || !changes.mayBeRead()
-          ? null
-          : host.files().read(inode, (int) size);
+      if ((lentSlot.direct() != null && slot.state() != Slot.IS_COPY)
+          || size > most
+          || lock.refusesEverything()
+          || !changes.mayBeRead()) {
+        return -1;
+      }
+      return host.files().readStart(inode, address, (int) size);
     } finally {
       lock.unlockShared();
     }

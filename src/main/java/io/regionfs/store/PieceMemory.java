@@ -1,10 +1,18 @@
 package io.regionfs.store;
 
+import static io.regionfs.store.CachedReplica.PIECE_BYTES;
+
+import io.regionfs.data.MappedBuffer;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.LibC;
+import io.regionfs.verbs.Fabric;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The memory of a cached replica. A hole is a missing piece here, and no zeros. So whenever the
@@ -43,7 +51,7 @@ final class PieceMemory {
       if (!awaited.getAsBoolean()) {
         return;
       }
-      if (offset + length < CachedReplica.PIECE_BYTES) {
+      if (offset + length < PIECE_BYTES) {
         memory.create(address, length); // for a small file, a mapping would cost more
         slot.growTo(length);
         return;
@@ -61,7 +69,72 @@ final class PieceMemory {
     publish(offset, offset + length, awaited);
   }
 
-  private void publish(long offset, long end, BooleanSupplier awaited) {
+  /**
+   * Gives memory to a whole piece, so that a transfer can end there. Returns null if a buffer and
+   * {@link #store} cost less, as on a device that would pin each piece.
+   */
+  @SuppressWarnings("MustBeClosedChecker") // the buffer closes with the result
+  @Nullable Landing tryMap(Fabric fabric, long offset, BooleanSupplier awaited) {
+    if (fabric.pinsFiles() || !(MAPS_IN_PARALLEL || memory.makesHugePages())) {
+      return null;
+    }
+    Landing landing;
+    lock.exclusiveToWrite();
+    try {
+      if (!awaited.getAsBoolean()) {
+        return null;
+      }
+      landing = new Landing(memory.openToFill(offset + PIECE_BYTES), offset);
+    } finally {
+      lock.unlockExclusive();
+    }
+    try {
+      long address = memory.mapToFill(landing.fd, offset, PIECE_BYTES);
+      landing.buffer = address == 0 ? null : MappedBuffer.adopt(fabric, address, PIECE_BYTES);
+      return address == 0 ? null : landing;
+    } finally {
+      if (landing.buffer == null) {
+        landing.close();
+      }
+    }
+  }
+
+  /**
+   * The mapped memory of an awaited piece. It is freed unless it was filled; otherwise {@link
+   * #publish} follows.
+   */
+  final class Landing implements AutoCloseable {
+    private final int fd;
+    private final long offset;
+    private @Nullable TransferBuffer buffer;
+    private boolean filled;
+
+    private Landing(int fd, long offset) {
+      this.fd = fd;
+      this.offset = offset;
+    }
+
+    void fillBy(Consumer<TransferBuffer> source) {
+      source.accept(Objects.requireNonNull(buffer));
+      filled = true;
+    }
+
+    @Override
+    public void close() {
+      try {
+        if (buffer != null) {
+          buffer.close();
+        }
+        if (!filled) {
+          memory.cancelFill(fd, offset, PIECE_BYTES);
+        }
+      } finally {
+        LibC.INSTANCE.close(fd);
+      }
+    }
+  }
+
+  void publish(long offset, long end, BooleanSupplier awaited) {
     lock.exclusiveToWrite();
     try {
       memory.endFill(offset, end);
@@ -96,7 +169,7 @@ final class PieceMemory {
       throw new FsException(Errno.EIO, "that piece of the cached copy was evicted");
     }
     return new KeyGrant(memory, slot, exposures, ask.endingBy(hole), hole)
-        .inPiecesOf(losesPieces ? CachedReplica.PIECE_BYTES : MappedChunk.BYTES)
+        .inPiecesOf(losesPieces ? PIECE_BYTES : MappedChunk.BYTES)
         .answer(false);
   }
 }

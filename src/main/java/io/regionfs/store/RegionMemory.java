@@ -317,6 +317,21 @@ final class RegionMemory {
     host.files().fill(fd, inode, offset, address, length, alone);
   }
 
+  boolean makesHugePages() {
+    return host.files().makesHugePages();
+  }
+
+  /** As {@link BackingFiles#mapToFill}; like {@link #fill}, without a lock. */
+  long mapToFill(int fd, long offset, int length) {
+    return host.files().mapToFill(fd, offset, length);
+  }
+
+  /** Frees the pages of a fill that has failed. */
+  void cancelFill(int fd, long offset, int length) {
+    BackingFiles.fallocate(
+        fd, inode, LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE, offset, length);
+  }
+
   /** Adds the filled pages to the set. */
   void endFill(long offset, long end) {
     allocate(gapsIn(offset, end), this::countAhead);

@@ -10,8 +10,8 @@ import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
-import java.util.LinkedHashMap;
-import java.util.Map;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,8 +45,13 @@ public final class SmallFileReplies implements AutoCloseable {
           new Staging(environment, fabric, access));
     }
 
-    Staging.Stage take(int bytes) {
-      return (bytes <= SHORT_STAGE_BYTES ? shortOnes : longOnes).take(bytes);
+    Staging.@Nullable Stage tryTake(int bytes) {
+      try {
+        return (bytes <= SHORT_STAGE_BYTES ? shortOnes : longOnes).take(bytes);
+      } catch (FsException e) {
+        LOG.debug("{} bytes are sent in the reply: {}", bytes, e.getMessage());
+        return null;
+      }
     }
 
     void release(long token) {
@@ -73,48 +78,84 @@ public final class SmallFileReplies implements AutoCloseable {
       ReadFiles ask, Access access, Function<InodeId, @Nullable LentRegion> regions) {
     Stages stages = access == Access.READ_ONLY_HOSTS ? stagingOfReadOnlyHosts : staging;
     ask.getReleasedList().forEach(stages::release);
-    Map<Long, byte[]> files = new LinkedHashMap<>();
+    FileBytesList.Builder reply = FileBytesList.newBuilder();
+    List<Found> files = new ArrayList<>();
     int size = ENVELOPE_BYTES;
     for (long inode : ask.getInodesList()) {
       LentRegion region = regions.apply(new InodeId(inode));
+      long length = region == null ? 0 : region.slot().size();
       if (region != null && ask.getWithoutBytes()) {
-        files.put(inode, new byte[0]);
-        continue;
-      }
-      byte[] bytes =
-          region == null ? null : region.copy(RpcTransport.MAX_CALL_BYTES - size - ENTRY_BYTES);
-      if (bytes != null) {
-        files.put(inode, bytes);
-        size += bytes.length + ENTRY_BYTES;
+        reply.addFilesBuilder().setInode(inode);
+      } else if (region != null && length <= RpcTransport.MAX_CALL_BYTES - size - ENTRY_BYTES) {
+        files.add(new Found(inode, region, (int) length));
+        size += (int) length + ENTRY_BYTES;
       }
     }
-    if (ask.getOneSided() && size > RpcTransport.MAX_MESSAGE_BYTES) {
-      try {
-        return staged(files, stages.take(size));
-      } catch (FsException e) {
-        LOG.debug("{} files are sent in the reply: {}", files.size(), e.getMessage());
+    Staging.Stage stage =
+        ask.getOneSided() && size > RpcTransport.MAX_MESSAGE_BYTES ? stages.tryTake(size) : null;
+    if (stage == null) {
+      files.forEach(file -> addToMessage(file, reply));
+      return reply;
+    }
+    try {
+      addToStage(files, stage, reply);
+      return reply;
+    } finally {
+      if (!reply.hasStaged()) {
+        stages.release(stage.token());
       }
     }
-    FileBytesList.Builder reply = FileBytesList.newBuilder();
-    files.forEach(
-        (inode, bytes) ->
-            reply
-                .addFilesBuilder()
-                .setInode(inode)
-                .setData(UnsafeByteOperations.unsafeWrap(bytes)));
-    return reply;
   }
 
-  private static FileBytesList.Builder staged(Map<Long, byte[]> files, Staging.Stage stage) {
-    FileBytesList.Builder reply = FileBytesList.newBuilder().setStaged(stage.place());
-    long address = stage.memory().address();
-    for (Map.Entry<Long, byte[]> file : files.entrySet()) {
-      byte[] bytes = file.getValue();
-      Memory.put(address, bytes, 0, bytes.length);
-      address += bytes.length;
-      reply.addFilesBuilder().setInode(file.getKey()).setLength(bytes.length);
+  /** A file is left out if it has grown beyond this length. */
+  private record Found(long inode, LentRegion region, int length) {}
+
+  private static void addToMessage(Found file, FileBytesList.Builder reply) {
+    long address = Memory.allocate(Math.max(1, file.length));
+    try {
+      int length = file.region.copyTo(address, file.length);
+      if (length >= 0) {
+        byte[] bytes = new byte[length];
+        Memory.get(address, bytes, 0, length);
+        reply
+            .addFilesBuilder()
+            .setInode(file.inode)
+            .setData(UnsafeByteOperations.unsafeWrap(bytes));
+      }
+    } finally {
+      Memory.free(address);
     }
-    return reply;
+  }
+
+  private static void addToStage(
+      List<Found> files, Staging.Stage stage, FileBytesList.Builder reply) {
+    long address = stage.memory().address();
+    for (Found file : files) {
+      int length = file.region.copyTo(address, file.length);
+      if (length >= 0) {
+        address += length;
+        reply.addFilesBuilder().setInode(file.inode).setLength(length);
+      }
+    }
+    if (address > stage.memory().address()) {
+      reply.setStaged(stage.place());
+    }
+  }
+
+  /** Whether the stages that a call releases stay registered. Deregistration may wait. */
+  public boolean keepsReleased(ReadFiles ask) {
+    return staging.shortOnes.wouldKeep(ask.getReleasedList());
+  }
+
+  /**
+   * Whether the answer for one file of this size is short work that is unlikely to register memory.
+   */
+  public boolean isQuick(ReadFiles ask, long bytes) {
+    return ask.getWithoutBytes()
+        || bytes <= RpcTransport.MAX_MESSAGE_BYTES / 2
+        || (ask.getOneSided()
+            && bytes <= SHORT_STAGE_BYTES - ENVELOPE_BYTES - ENTRY_BYTES
+            && (ask.getReleasedCount() > 0 || staging.shortOnes.hasIdle()));
   }
 
   @Override

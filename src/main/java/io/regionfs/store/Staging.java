@@ -119,6 +119,15 @@ public final class Staging implements AutoCloseable {
     return hold(memory);
   }
 
+  synchronized boolean hasIdle() {
+    return !idle.isEmpty();
+  }
+
+  /** Whether all these stages are of this object, and have room among the idle ones. */
+  synchronized boolean wouldKeep(List<Long> tokens) {
+    return idle.size() + tokens.size() <= mostIdle && held.keySet().containsAll(tokens);
+  }
+
   private synchronized Stage hold(RegisteredMemory memory) {
     Stage stage = new Stage(++lastToken, memory, environment.nanos());
     held.put(stage.token(), stage);

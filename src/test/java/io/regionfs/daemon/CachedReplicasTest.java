@@ -11,6 +11,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.data.BackingFile;
+import io.regionfs.data.ReadSink;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.SpareMemory;
@@ -30,6 +33,7 @@ import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** How hosts fetch sealed files, give their replicas up, and restore files from them. */
@@ -136,11 +140,50 @@ class CachedReplicasTest {
     cluster.eventually(() -> assertThat(operator.prefetch(host(1), file)).isEmpty());
   }
 
+  @ParameterizedTest
+  @CsvSource({"40, 16", "20, 4"})
+  void piecesThatTheKernelHasGiveWayToItsPagesIfMemoryIsShort(int roomMib, int keptMib) {
+
+    cluster.addAll(2, 64 * MIB);
+    ModelFile first = made.sealed(host(0), InodeId.ROOT, 8 * MIB);
+    ModelFile second = made.sealed(host(0), InodeId.ROOT, 8 * MIB);
+    leaveToNode(host(1), (long) roomMib * MIB);
+    assertThat(operator.prefetch(host(1), first, second)).isEmpty();
+    cluster.pass(Duration.ofSeconds(1));
+    try (TransferBuffer buffer = host(1).files().newBuffer(MIB)) {
+      for (ModelFile shard : List.of(first, second)) {
+        OpenFile mapped = host(1).files().open(shard.inode, O_RDONLY, CALLER);
+        shard.descriptors.put(host(1), mapped);
+        for (int at = 0; at < 8 * MIB; at += MIB) {
+          mapped.readPages(at, MIB, buffer, ReadSink.into(buffer, MIB));
+        }
+      }
+    }
+    assertThat(host(1).lent().cached().status().bytes()).isEqualTo((long) keptMib * MIB);
+    assertThat(bytesFromHomes()).as("no piece goes before it is read").isEqualTo(16 * MIB);
+    first.check(host(1));
+    second.check(host(1));
+  }
+
+  @Test
+  void aSmallFileCostsItsFirstReaderOneCallAndItsHomeOneTransfer() {
+    cluster.addAll(3, 8 * MIB);
+    ModelFile file = made.sealed(host(0), InodeId.ROOT, 100_000);
+    var calls = cluster.network.record(call -> call.request().hasHome());
+    file.check(host(1));
+    assertThat(calls).hasSize(1);
+    file.check(host(2));
+    assertThat(calls).hasSize(3);
+    assertThat(bytesFromHomes()).isEqualTo(100_000);
+    assertThat(hasWhole(host(1), file) && hasWhole(host(2), file)).isTrue();
+  }
+
   /** The host's programs take all other memory. */
   static void leaveToNode(NodeHost host, long bytes) {
     LentMemory lent = host.lent();
     lent.cached()
-        .giveWayBy(
+        .watch()
+        .follow(
             tmpfs ->
                 new SpareMemory(
                     bytes

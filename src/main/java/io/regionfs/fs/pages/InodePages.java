@@ -138,7 +138,7 @@ public final class InodePages {
   public void read(Region region, long offset, int length, TransferBuffer staging, ReadSink sink) {
     long now = give(length);
     if (!writable) {
-      region.read(offset, length, staging, sink);
+      region.readPages(offset, length, staging, sink);
       return;
     }
     // The kernel does not have these pages now, so their old twins are useless. Without these

@@ -1,12 +1,12 @@
 package io.regionfs.fs.pages;
 
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.SpareMemory;
+import io.regionfs.posix.MemoryWatch;
 import io.regionfs.restart.TwinFile;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.io.IOException;
-import java.nio.file.Path;
+import java.nio.file.FileStore;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -41,46 +41,47 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   private volatile @Nullable Consumer<InodePages> watch;
 
   private volatile boolean warned;
-  private final Workers gauging;
-  private final AtomicBoolean gaugeDue = new AtomicBoolean();
-  private volatile @Nullable Path host;
+  private volatile MemoryWatch.@Nullable Share share;
+  private volatile @Nullable FileStore tmpfs;
 
   public TwinEvictor(Environment environment, long bytes) {
     this.environment = environment;
     memory = new TwinMemory(bytes);
     worker = new Workers(environment, "twin-evictor", 1);
-    gauging = new Workers(environment, "twin-gauge", 1);
   }
 
-  /** From now on twins take only {@link SpareMemory}. The path stands for /. */
-  public void giveWayOn(Path root) {
-    host = root;
+  /** From now on twins take only the memory that the watch leaves them. */
+  public void giveWayBy(MemoryWatch host) {
+    share = host.add(new Watched());
   }
 
-  private void gaugeAfter(Duration delay) {
-    Path root = host;
-    if (root != null
-        && memory.usedPages() > TwinMemory.LEAST_PAGES / 2
-        && gaugeDue.compareAndSet(false, true)) {
-      gauging.schedule(delay, () -> gauge(root));
+  private final class Watched implements MemoryWatch.Cache {
+    @Override
+    public @Nullable FileStore sharedTmpfs() {
+      return tmpfs;
     }
-  }
 
-  private void gauge(Path root) {
-    Duration validFor = TRIM;
-    try {
-      SpareMemory spare = SpareMemory.ofProcess(root);
-      validFor = spare.validFor();
-      memory.fitTo(spare.bytes());
+    @Override
+    public long usedBytes() {
+      return memory.heldBytes();
+    }
+
+    /** Begins below the least room, so that a limit from a shortage is raised again. */
+    @Override
+    public long droppableBytes() {
+      return Math.max(
+          0, memory.heldBytes() - (long) TwinMemory.LEAST_PAGES * TwinMemory.PAGE_BYTES / 2);
+    }
+
+    @Override
+    public void limitTo(long bytes) {
+      memory.limitTo(bytes);
+    }
+
+    @Override
+    public void shrink() {
+      memory.releaseExcess();
       dropIfShort();
-      if (spare.bytes() < 0) {
-        memory.trim();
-      }
-    } catch (IOException e) {
-      LOG.debug("The free memory is not known now", e);
-    } finally {
-      gaugeDue.set(false);
-      gaugeAfter(validFor);
     }
   }
 
@@ -154,7 +155,10 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     int taken = 0;
     do {
       taken = memory.take(twins, taken);
-      gaugeAfter(Duration.ZERO);
+      MemoryWatch.Share limit = share;
+      if (limit != null) {
+        limit.watch();
+      }
       dropIfShort();
     } while (taken < twins.length && awaitFree(deadline));
     Arrays.fill(twins, memory.overdraw(twins, taken), twins.length, 0);
@@ -179,6 +183,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   /** From now on twins outlive the process. Called before the kernel gets any page. */
   public void keepIn(TwinFile file) {
     memory.keepIn(file);
+    tmpfs = file.tmpfs();
   }
 
   /** Copies all twins to a file. Called while no request is served. */
@@ -244,6 +249,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     for (InodePages pages : watched.values()) {
       try {
         any |= needsRoom() && pages.dropEldest(listener, MOST_PAGES_AT_ONCE);
+        memory.releaseExcess();
       } catch (RuntimeException e) {
         if (!worker.isClosed()) {
           LOG.error("pages could not be dropped", e);
@@ -256,7 +262,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   /** Drops no more pages. Files may still be read. */
   @Override
   public void close() {
-    gauging.close();
+
     worker.closeAndAwait(PATIENCE);
     memory.close();
   }

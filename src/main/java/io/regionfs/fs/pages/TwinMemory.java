@@ -43,12 +43,8 @@ public final class TwinMemory implements AutoCloseable {
     room = mostPages;
   }
 
-  /**
-   * @param spareBytes what the host can still give; negative: what it needs back
-   */
-  synchronized void fitTo(long spareBytes) {
-    room =
-        (int) Math.min(mostPages, Math.max(LEAST_PAGES, (heldBytes() + spareBytes) / PAGE_BYTES));
+  synchronized void limitTo(long bytes) {
+    room = (int) Math.min(mostPages, Math.max(LEAST_PAGES, bytes / PAGE_BYTES));
     if (usedPages < room) {
       free.complete(null);
     }
@@ -128,6 +124,17 @@ public final class TwinMemory implements AutoCloseable {
     for (int chunks = unneeded(); chunks > 0; chunks--) {
       releaseOne();
     }
+  }
+
+  /** Gives back unused memory beyond the room at once. */
+  void releaseExcess() {
+    while (hasExcess()) {
+      releaseOne();
+    }
+  }
+
+  private synchronized boolean hasExcess() {
+    return hasSpare() && room < mostPages && heldBytes() > (long) room * PAGE_BYTES;
   }
 
   /** Whether {@link #trim} may find memory to give back. */

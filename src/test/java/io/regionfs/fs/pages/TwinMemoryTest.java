@@ -27,12 +27,15 @@ public class TwinMemoryTest {
     try (TwinMemory some = new TwinMemory(1L << 30)) {
       long[] pages = take(some, 2 * TwinMemory.LEAST_PAGES);
       assertThat(some.isShort()).isFalse();
-      some.fitTo(-1);
+      some.limitTo(some.heldBytes() - 1);
       assertThat(some.isShort()).isTrue();
       assertThat(some.take(new long[1], 0)).isZero();
-      some.fitTo(1L << 30);
+      some.limitTo(1L << 30);
       assertThat(some.isShort()).isFalse();
       some.give(pages);
+      some.limitTo(0);
+      some.releaseExcess();
+      assertThat(some.heldBytes()).isEqualTo(64 << 20);
     }
   }
 

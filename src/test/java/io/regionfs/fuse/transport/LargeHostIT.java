@@ -60,6 +60,34 @@ class LargeHostIT extends SharedCluster {
   }
 
   @Test
+  void eachOfSixtyFourReadersHasAReadInFlight(@TempDir Path origin) throws Exception {
+    cluster
+        .shell
+        .run(
+            "sh",
+            "-c",
+            "cd $0 && head -c 25600000 /dev/urandom | split -b 40000 && chmod -R a+rX .",
+            origin)
+        .succeeded();
+    String share =
+        "mkdir $2 && $0 cache add $1 $2/cached && cp -r $1 $2/sealed && $0 seal $2/sealed";
+    cluster
+        .exec(1, "sh", "-c", share, Shell.REGIONFS, origin, cluster.mnt(1).resolve("delayed"))
+        .succeeded();
+    for (String copy : List.of("delayed/cached", "delayed/sealed")) {
+      Object[] program = {
+        "python3",
+        PROGRAMS.resolve("reads_in_flight.py"),
+        cluster.mnt(2).resolve(copy),
+        cluster.pid(2),
+        cluster.pid(1)
+      };
+      System.out.print(
+          cluster.cluster(Shell.words(program, "exec", 1, "--root")).succeeded().out());
+    }
+  }
+
+  @Test
   void storesIntoMappingsAreWrittenBackBeforeAnUnlock() throws Exception {
     Files.createDirectory(cluster.mnt(1).resolve("mixed"));
     cluster

@@ -1,0 +1,11 @@
+package io.regionfs.data;
+
+import io.regionfs.proto.CachedAt;
+import java.util.List;
+
+/**
+ * The outcome of one call for all bytes of a small file.
+ *
+ * @param holders the cached replicas that the host has named instead
+ */
+public record SmallRead(boolean arrived, List<CachedAt> holders) {}
