@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -48,7 +49,9 @@ public record ControlClient(Path socket, long pid, Path mountPoint, Path stateDi
               Json.parseObject(line.get(deadline.toMillis(), TimeUnit.MILLISECONDS)));
     } catch (ExecutionException e) {
       throw new CommandException(
-          "process " + pid + " of " + mountPoint + " does not answer: " + e.getCause(), e);
+          "process %d of %s does not answer (%s): it may have been unmounted or restarted meanwhile, see 'regionfs status'"
+              .formatted(pid, mountPoint, Objects.requireNonNull(e.getCause()).getMessage()),
+          e);
     } catch (TimeoutException e) {
       throw new CommandException(
           "process "

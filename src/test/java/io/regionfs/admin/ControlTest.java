@@ -107,7 +107,9 @@ class ControlTest {
   void aNodeThatDoesNotAnswerIsNamed() throws Exception {
     assertThatThrownBy(() -> node().ask(ECHO, FIVE))
         .isInstanceOf(CommandException.class)
-        .hasMessageContaining("does not answer");
+        .hasMessageContaining("does not answer")
+        .hasMessageContaining("unmounted")
+        .hasMessageNotContaining("Exception");
     CompletableFuture<Void> asked = new CompletableFuture<>();
     CompletableFuture<FileMessages.Describe> release = new CompletableFuture<>();
     try (ControlServer server =
