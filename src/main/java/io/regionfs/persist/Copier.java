@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /**
  * Takes the orders for this host from a {@link Mailbox}. It holds no descriptor of the mount while
@@ -58,7 +57,9 @@ public final class Copier implements AutoCloseable {
     List<String> names = mailbox.namesOf(host);
     for (String name : names) {
       String order = name.replaceFirst("\\.[^.]*$", "");
-      if (name.endsWith(Mailbox.ORDER)
+      if (name.endsWith(Mailbox.CALL)) {
+        mailbox.remove(name);
+      } else if (name.endsWith(Mailbox.ORDER)
           && !orders.containsKey(order)
           && !names.contains(order + Mailbox.BEAT)
           && mailbox.claim(order + Mailbox.BEAT)) {
@@ -96,14 +97,7 @@ public final class Copier implements AutoCloseable {
 
   /** Removes what killed copiers have left. Others make the mailbox again. */
   public static void removeMailbox(Path directory, Target target) throws IOException {
-    Mailbox.find(directory, target)
-        .ifPresent(
-            box -> {
-              Stream.ofNullable(box.path().toFile().list())
-                  .flatMap(Stream::of)
-                  .forEach(box::remove);
-              box.remove("");
-            });
+    Mailbox.find(directory, target).ifPresent(Mailbox::removeAll);
   }
 
   /** The last copier removes the mailbox. */

@@ -48,10 +48,13 @@ final class Copiers implements AutoCloseable {
    */
   static Copiers of(Path directory, Target target, Progress progress) {
     try {
-      return new Copiers(
-          Mailbox.find(directory, target),
-          MountAttributes.here(Mailbox.hostsAt(directory)),
-          progress);
+      Optional<Mailbox> mailbox = Mailbox.find(directory, target);
+      if (mailbox.isPresent() && RollCall.take(mailbox.get()) > 0) {
+        progress.warning(
+            "",
+            "a 'persist --assist' does not answer, so its host's files are copied through this host");
+      }
+      return new Copiers(mailbox, MountAttributes.here(Mailbox.hostsAt(directory)), progress);
     } catch (IOException e) {
       progress.warning("", "other hosts cannot assist: " + e.getMessage());
       return none();

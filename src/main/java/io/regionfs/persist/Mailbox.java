@@ -40,12 +40,15 @@ import java.util.stream.Stream;
  *
  * <pre>
  * HOST.copier     a copier runs there
+ * HOST.call       asks whether it still does. The copier removes it
  * HOST.ID.order   its work. Removing the order withdraws it
  * HOST.ID.beat    rewritten each second, with the bytes so far
  * HOST.ID.answer  the files that are done
  * </pre>
  */
 record Mailbox(Path path) {
+  static final String PRESENCE = ".copier";
+  static final String CALL = ".call";
   static final String ORDER = ".order";
   static final String BEAT = ".beat";
   static final String ANSWER = ".answer";
@@ -142,7 +145,7 @@ record Mailbox(Path path) {
   }
 
   static String presenceOf(String host) {
-    return word(host) + ".copier";
+    return word(host) + PRESENCE;
   }
 
   boolean has(String name) {
@@ -151,10 +154,12 @@ record Mailbox(Path path) {
 
   List<String> namesOf(String host) throws IOException {
     String prefix = word(host);
+    return names().stream().filter(name -> name.startsWith(prefix)).toList();
+  }
+
+  List<String> names() throws IOException {
     try (Stream<Path> all = Files.list(path)) {
-      return all.map(one -> String.valueOf(one.getFileName()))
-          .filter(name -> name.startsWith(prefix))
-          .toList();
+      return all.map(one -> String.valueOf(one.getFileName())).toList();
     } catch (UncheckedIOException e) {
       throw new IOException(e.getMessage(), e);
     }
@@ -198,6 +203,12 @@ record Mailbox(Path path) {
   @CanIgnoreReturnValue
   boolean remove(String name) {
     return path.resolve(name).toFile().delete();
+  }
+
+  /** Removes the mailbox with all that is in it. A copier that lives makes it again. */
+  void removeAll() {
+    Stream.ofNullable(path.toFile().list()).flatMap(Stream::of).forEach(this::remove);
+    remove("");
   }
 
   void withdraw(String order) {

@@ -143,6 +143,18 @@ class VersionedFilesTest extends PersistFixture {
   }
 
   @Test
+  void aDeadCopierGetsNoOrderAndLeavesNothing() throws IOException {
+    set("", "hosts", "here 999999999 a\nthere 999999999 b");
+    writeOn("b", "shard", SHARD);
+    Mailbox box = Mailbox.make(tree, target);
+    assertThat(box.claim(Mailbox.presenceOf("b"))).isTrue();
+    box.put(Mailbox.word("b") + ".1" + Mailbox.BEAT, new Mailbox.Beat(1, 1));
+    persistWith(AFTER_SNAPSHOT, any -> assertThat(box.path()).doesNotExist());
+    assertThat(sent.warnings()).singleElement().asString().contains("does not answer");
+    assertRestorable();
+  }
+
+  @Test
   void hostsAreMatchedInTheOrderOfTheirNumbers() {
     List<MountAttributes.Host> present =
         Stream.of("gpu10", "gpu9").map(name -> new MountAttributes.Host(name, 0, false)).toList();
