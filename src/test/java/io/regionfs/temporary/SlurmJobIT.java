@@ -82,6 +82,24 @@ class SlurmJobIT {
 
   @Test
   @Tag("full")
+  void userSignalsThatReachOnlyTheStepsAreWarnings() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job = new BatchJob(hosts, TRAIN.replace("TERM", "USR1 USR2"));
+      job.submit();
+      for (int step = 0; step < 2; step++) {
+        awaitStep(job, step);
+        job.run("scancel --signal=USR%d 1".formatted(step + 1));
+        job.resume();
+      }
+      awaitStep(job, 2);
+      job.awaitState("COMPLETED");
+      assertThat(job.log()).doesNotContain("copied through");
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  @Tag("full")
   void tasksThatDoNotEndKeepTheirCheckpointsAndLeaveNothing() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       BatchJob job = new BatchJob(hosts, TRAIN);
