@@ -5,6 +5,7 @@ import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.nio.file.PathMatcher;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.PatternSyntaxException;
 
 /**
@@ -18,12 +19,23 @@ public final class Exclusions {
   public static final String OWN_PREFIX = ".regionfs-persist-";
 
   private final List<PathMatcher> matchers;
+  private final Set<String> names;
 
   /**
    * @throws IllegalArgumentException if a pattern is malformed
    */
   public Exclusions(List<String> patterns) {
-    matchers = patterns.stream().map(Exclusions::matcher).toList();
+    this(patterns.stream().map(Exclusions::matcher).toList(), Set.of());
+  }
+
+  private Exclusions(List<PathMatcher> matchers, Set<String> names) {
+    this.matchers = matchers;
+    this.names = names;
+  }
+
+  /** The same patterns, and the files with exactly these paths. */
+  public Exclusions withFiles(Set<String> paths) {
+    return new Exclusions(matchers, Set.copyOf(paths));
   }
 
   private static PathMatcher matcher(String pattern) {
@@ -42,7 +54,9 @@ public final class Exclusions {
   }
 
   boolean covers(String name) {
-    return name.startsWith(OWN_PREFIX, name.lastIndexOf('/') + 1) || matches(name);
+    return name.startsWith(OWN_PREFIX, name.lastIndexOf('/') + 1)
+        || names.contains(name)
+        || matches(name);
   }
 
   public boolean matches(String name) {

@@ -54,6 +54,18 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
     }
   }
 
+  /** Reads the first byte, also of an empty file: a lost one can look empty. */
+  public boolean isLost(int root) {
+    try (SavedFile file = SavedFile.open(root, name)) {
+      if (file.stat().isFile()) {
+        var unused = file.read(0, 1);
+      }
+    } catch (SystemCallException e) {
+      return TreeSnapshot.unreadable(name, e) instanceof LostFileException;
+    }
+    return false;
+  }
+
   /** All regular files below a directory, in no order, and not at one moment. */
   public static Collection<FileStatus> below(int root, Exclusions excluded, Workers workers)
       throws IOException {

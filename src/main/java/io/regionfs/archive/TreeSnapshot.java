@@ -257,10 +257,11 @@ public final class TreeSnapshot implements AutoCloseable {
   }
 
   static IOException unreadable(String name, SystemCallException cause) {
+    if (cause.errno() == EIO) {
+      return new LostFileException(name);
+    }
     String remedy =
         switch (cause.errno()) {
-          case EIO ->
-              ": if its host is lost, 'regionfs load --overwrite' brings back the stored copy; without one, remove the whole checkpoint that the file belongs to";
           case EMFILE ->
               ": all files without a version are open at once, so raise 'ulimit -Hn' above their number";
           case HeldTree.ESTALE ->

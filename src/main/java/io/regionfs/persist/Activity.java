@@ -25,7 +25,7 @@ final class Activity {
    * An open file below this size is never large: it may be the log of a job without a checkpoint
    * yet.
    */
-  private static final long SMALL_BYTES = 1 << 20;
+  static final long SMALL_BYTES = 1 << 20;
 
   private static final long LOG_BYTES_PER_SECOND = 1 << 20;
 

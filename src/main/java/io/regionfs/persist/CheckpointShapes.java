@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -38,6 +39,7 @@ final class CheckpointShapes {
 
   private final Manifest whole;
   private final List<ArchivedFile> present;
+  private final Set<String> renamed;
   private final long largeBytes;
 
   private record Checkpoint(Set<String> shapes, int files, long bytes) {
@@ -62,8 +64,10 @@ final class CheckpointShapes {
 
   /**
    * @param whole an earlier generation that is not partial
+   * @param renamed the present files that got their names when they were finished
    */
-  CheckpointShapes(Manifest whole, List<ArchivedFile> present) {
+  CheckpointShapes(Manifest whole, List<ArchivedFile> present, Set<String> renamed) {
+    this.renamed = renamed;
     this.whole = whole;
     this.present = present;
     for (Manifest.Entry entry : whole.files()) {
@@ -84,8 +88,7 @@ final class CheckpointShapes {
         .forEach(entry -> earlierByDirectory.putIfAbsent(entry.file().name(), List.of()));
     earlierByDirectory.forEach(
         (name, files) -> {
-          if (NUMBER.matcher(name).find(name.lastIndexOf('/') + 1)
-              && files.stream().anyMatch(file -> file.size() >= largeBytes)) {
+          if (isNumbered(name) && files.stream().anyMatch(file -> file.size() >= largeBytes)) {
             checkpoints.merge(shapeOf(name), Checkpoint.of(files), Checkpoint::commonWith);
           }
         });
@@ -102,6 +105,10 @@ final class CheckpointShapes {
     return files.stream()
         .filter(file -> file.isFile() && file.size() >= large)
         .max(Comparator.comparing(ArchivedFile::modified));
+  }
+
+  static boolean isNumbered(String name) {
+    return NUMBER.matcher(name).find(name.lastIndexOf('/') + 1);
   }
 
   static String shapeOf(String name) {
@@ -128,8 +135,69 @@ final class CheckpointShapes {
         .or(this::findLostHost);
   }
 
+  /** Whether this name is in a checkpoint's directory that the earlier generation lacks. */
+  boolean isInNewCheckpoint(String name) {
+    String directory = FileNames.parent(name);
+    return !earlierByDirectory.containsKey(directory)
+        && checkpoints.containsKey(shapeOf(directory));
+  }
+
+  /**
+   * The first numbered directory of its shape that has changed after this time, unless an older one
+   * beside it shows that it is whole.
+   */
+  Optional<String> findFirstCheckpoint(Instant changedAfter, Set<String> logs) {
+    Set<String> known =
+        earlierByDirectory.keySet().stream()
+            .map(CheckpointShapes::shapeOf)
+            .collect(Collectors.toSet());
+    Map<String, List<ArchivedFile>> files =
+        byDirectory(present.stream().filter(file -> !logs.contains(file.name())).toList());
+    Function<ArchivedFile, List<ArchivedFile>> contents =
+        directory -> files.getOrDefault(directory.name(), List.of());
+    for (List<ArchivedFile> similar :
+        present.stream()
+            .filter(
+                file ->
+                    file.isDirectory()
+                        && isNumbered(file.name())
+                        && !known.contains(shapeOf(file.name())))
+            .sorted(Comparator.comparing(ArchivedFile::modified).reversed())
+            .collect(Collectors.groupingBy(file -> shapeOf(file.name())))
+            .values()) {
+      ArchivedFile newest = similar.get(0);
+      Checkpoint found = Checkpoint.of(contents.apply(newest));
+      boolean isFresh =
+          Stream.concat(Stream.of(newest), contents.apply(newest).stream())
+              .anyMatch(file -> file.modified().isAfter(changedAfter));
+      boolean matters =
+          largeBytes < LEAST_BYTES
+              || similar.stream()
+                  .map(contents)
+                  .flatMap(List::stream)
+                  .anyMatch(file -> file.size() >= largeBytes);
+      boolean isProven =
+          similar.stream()
+              .skip(1)
+              .map(contents)
+              .map(Checkpoint::of)
+              .anyMatch(older -> found.files >= older.files && !found.isSmallerThan(older));
+      if (isFresh && matters && !isProven) {
+        return Optional.of(newest.name());
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Whether neither an earlier file nor a rename tells how long this large file should be. */
+  boolean isUnproven(ArchivedFile file) {
+    return file.size() >= largeBytes
+        && !leastByShape.containsKey(shapeOf(file.name()))
+        && !renamed.contains(file.name());
+  }
+
   /** Users remove the files of a lost host. The other hosts' shards are then still the newest. */
-  private Optional<String> findLostHost() {
+  Optional<String> findLostHost() {
     Set<Instant> times =
         present.stream()
             .filter(ArchivedFile::isFile)
@@ -182,6 +250,9 @@ final class CheckpointShapes {
 
   private boolean isShort(ArchivedFile file, boolean isInCheckpoint) {
     ArchivedFile former = earlier.get(file.name());
+    if (former != null && renamed.contains(file.name())) {
+      return false;
+    }
     long usual =
         former != null ? former.size() : leastByShape.getOrDefault(shapeOf(file.name()), 0L);
     return usual >= Math.max(LEAST_BYTES, largeBytes)

@@ -67,6 +67,10 @@ public record Manifest(Header header, List<Entry> entries) {
       return new Entry(file, other, checksum, growing, log, version, home);
     }
 
+    Entry asEnded() {
+      return new Entry(file, key, checksum, false, log, version, home);
+    }
+
     Digest digest() {
       return new Digest(checksum, file.segments());
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.Digest;
+import io.regionfs.archive.FileNames;
 import io.regionfs.archive.FileStatus;
 import io.regionfs.archive.HeldFile;
 import io.regionfs.archive.Progress;
@@ -22,6 +23,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** One attempt to store the files of a snapshot. For one thread. */
 final class Pass {
@@ -35,6 +37,9 @@ final class Pass {
     final TreeSnapshot.Member member;
     final String ownKey;
     final boolean isLog;
+
+    /** Stands in for a lost file. */
+    Manifest.@Nullable Entry kept;
 
     /** Where the target has the bytes; empty if it has none. */
     String key = "";
@@ -50,6 +55,9 @@ final class Pass {
     }
 
     Manifest.Entry entry() {
+      if (kept != null) {
+        return kept.withKey(key);
+      }
       if (member.contents() == null) {
         return new Manifest.Entry(member.file(), "", 0, false);
       }
@@ -80,6 +88,30 @@ final class Pass {
 
   String name() {
     return name;
+  }
+
+  /** Adds stored files that the snapshot lacks, unless their directories are gone. */
+  void keep(List<Manifest.Entry> stored) {
+    Set<String> directories =
+        items.stream()
+            .map(item -> item.member.file())
+            .filter(ArchivedFile::isDirectory)
+            .map(ArchivedFile::name)
+            .collect(Collectors.toSet());
+    for (Manifest.Entry entry : stored) {
+      String path = entry.file().name();
+      if (directories.contains(FileNames.parent(path))) {
+        Item item =
+            new Item(
+                new TreeSnapshot.Member(entry.file(), null),
+                Keys.file(name, path, items.size()),
+                entry.log());
+        item.kept = entry;
+        item.key = entry.key();
+        items.add(item);
+      }
+    }
+    items.sort(Comparator.comparing(item -> item.member.file().name()));
   }
 
   /** Chooses the files that need not be sent, because these entries have their bytes. */
@@ -145,8 +177,11 @@ final class Pass {
    *     another pass
    */
   boolean store(Copiers copiers, Progress sent) throws IOException {
-    List<Item> reused = files(item -> !item.key.isEmpty());
-    reused.stream().map(Item::file).filter(HeldFile::isVerified).forEach(HeldFile::close);
+    List<Item> reused = items.stream().filter(item -> !item.key.isEmpty()).toList();
+    files(item -> !item.key.isEmpty()).stream()
+        .map(Item::file)
+        .filter(HeldFile::isVerified)
+        .forEach(HeldFile::close);
     writePlan();
     workers.forEach(
         files(item -> !(item.file() instanceof VersionedFile)),
@@ -205,9 +240,10 @@ final class Pass {
   /** Lets a {@link Pruner} delete the files of this pass. Does nothing if the plan is there. */
   void writePlan() throws IOException {
     String keys =
-        files(item -> target.hasLinks() || item.key.isEmpty() || item.key.equals(item.ownKey))
-            .stream()
-            .map(item -> item.file().size() + " " + item.ownKey + "\n")
+        items.stream()
+            .filter(item -> item.member.file().isFile())
+            .filter(item -> target.hasLinks() || item.key.isEmpty() || item.key.equals(item.ownKey))
+            .map(item -> item.member.file().size() + " " + item.ownKey + "\n")
             .collect(Collectors.joining());
     target.create(Keys.PLANS + name, keys.getBytes(UTF_8));
   }

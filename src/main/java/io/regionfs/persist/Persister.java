@@ -8,6 +8,7 @@ import io.regionfs.archive.FileChangedException;
 import io.regionfs.archive.FileStatus;
 import io.regionfs.archive.HeldFile;
 import io.regionfs.archive.HoldPolicy;
+import io.regionfs.archive.LostFileException;
 import io.regionfs.archive.MemoryGuard;
 import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.Progress;
@@ -21,6 +22,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +30,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -57,6 +60,12 @@ public final class Persister implements AutoCloseable {
 
   private volatile JobState job = JobState.RUNNING;
   private boolean force;
+
+  /** Whether passes first look for lost files. That opens each new file once more. */
+  private boolean expectsLosses;
+
+  /** Of the latest attempt. */
+  private LostFiles lost = LostFiles.NONE;
 
   /** The newest generation that is known to be of this directory, and where that was then. */
   private volatile @Nullable Generation own;
@@ -141,6 +150,11 @@ public final class Persister implements AutoCloseable {
     Optional.ofNullable(running).ifPresent(HoldPolicy::onWritersEnded);
   }
 
+  /** The job has just ended by SIGKILL. For any thread. */
+  public void onJobKilled() {
+    assessor.onJobKilled(clock.instant());
+  }
+
   /** Looks at the directory without opening its files, and without the target. */
   public Advice look() throws IOException {
     Activity.Look look = lookNow();
@@ -155,7 +169,7 @@ public final class Persister implements AutoCloseable {
   private Activity.Look lookNow() throws IOException {
     try (Lineage lineage = new Lineage(directory)) {
       Instant now = clock.instant();
-      return assessor.look(FileStatus.below(lineage.directory(), options.excluded, workers), now);
+      return assessor.look(FileStatus.below(lineage.directory(), excluded(), workers), now);
     }
   }
 
@@ -170,7 +184,15 @@ public final class Persister implements AutoCloseable {
       Optional<Generation> base = Generation.newest(target);
       try (Lineage lineage = new Lineage(directory)) {
         requireMayContinue(base, lineage);
-        return pass(base, lineage, sent);
+        Outcome outcome = pass(base, lineage, sent);
+        lost.warn(sent);
+        expectsLosses = !lost.names().isEmpty();
+        return outcome;
+      } catch (LostFileException e) {
+        if (expectsLosses) {
+          throw e;
+        }
+        expectsLosses = true;
       } catch (FileChangedException | GenerationWriter.OvertakenException e) {
         if (passes >= MOST_PASSES) {
           throw e;
@@ -191,14 +213,15 @@ public final class Persister implements AutoCloseable {
     Activity.Look then = Objects.requireNonNull(lastLook);
     Duration left = Duration.between(clock.instant(), then.written().plus(options.quiet.time()));
     Manifest manifest = outcome.manifest;
-    if (outcome.stability != Stability.RECENT
+    if ((outcome.stability != Stability.RECENT && !assessor.doubtsFirstCheckpoint())
         || manifest.files().isEmpty()
         || job != JobState.RUNNING
         || left.compareTo(QuietRule.DEFAULT.time()) > 0) {
       return outcome;
     }
     History history = new History(target);
-    if (history.newest(manifest, Stability.FINAL).isEmpty()) {
+    if (outcome.stability != Stability.PARTIAL
+        && history.newest(manifest, Stability.FINAL).isEmpty()) {
       return outcome;
     }
     TimeUnit.MILLISECONDS.sleep(left.toMillis() + 1);
@@ -308,21 +331,23 @@ public final class Persister implements AutoCloseable {
     List<Manifest.Entry> reusable = writer.reusable(trusted, numberOf(base) + 1);
     String source = lineage.id();
     Set<String> changing = Optional.ofNullable(running).map(HoldPolicy::changing).orElse(Set.of());
-    HoldPolicy policy =
-        new HoldPolicy(digests(base, reusable, lineage), assessor.logsAfter(trusted), changing);
+    Map<String, Digest> digests = digests(base, reusable, lineage);
+    lost = expectsLosses ? findLost(lineage, trusted, reusable, digests.keySet()) : LostFiles.NONE;
+    HoldPolicy policy = new HoldPolicy(digests, assessor.logsAfter(trusted), changing);
     running = policy;
     try (TreeSnapshot snapshot =
-            TreeSnapshot.take(lineage.directory(), options.excluded, policy, workers);
+            TreeSnapshot.take(lineage.directory(), excluded(), policy, workers);
         MemoryGuard guard = new MemoryGuard(lineage.directory(), snapshot.files())) {
       Instant time = clock.instant().minus(snapshot.age());
       requireLoaded(lineage);
       requireWhole(snapshot, trusted);
-      Activity.Look look =
-          assessor.look(snapshot.files().stream().map(HeldFile::status).toList(), time);
+      List<FileStatus> files = snapshot.files().stream().map(HeldFile::status).toList();
+      Activity.Look look = assessor.look(files, time);
       lastLook = look;
       var found =
           new Assessor.State(
               snapshot.members().stream().map(TreeSnapshot.Member::file).toList(),
+              files,
               look,
               time.truncatedTo(ChronoUnit.MILLIS),
               source);
@@ -355,6 +380,31 @@ public final class Persister implements AutoCloseable {
     }
   }
 
+  private Exclusions excluded() {
+    return options.excluded.withFiles(lost.names());
+  }
+
+  private LostFiles findLost(
+      Lineage lineage,
+      Optional<Manifest> base,
+      List<Manifest.Entry> reusable,
+      Set<String> knownVersions)
+      throws IOException {
+    Collection<FileStatus> files = FileStatus.below(lineage.directory(), options.excluded, workers);
+    List<FileStatus> unsaved =
+        files.stream()
+            .filter(file -> file.version().isEmpty() || !knownVersions.contains(file.version()))
+            .toList();
+    Set<String> keys = reusable.stream().map(Manifest.Entry::key).collect(Collectors.toSet());
+    return LostFiles.of(
+        LostFiles.probe(lineage.directory(), unsaved, workers),
+        files,
+        base.map(Manifest::files).orElse(List.of()).stream()
+            .filter(entry -> keys.contains(entry.key()))
+            .toList(),
+        options.quiet.time());
+  }
+
   /** A generation before it is written. */
   private record Draft(
       Optional<Generation> base,
@@ -380,6 +430,7 @@ public final class Persister implements AutoCloseable {
         new Pass(
             numberOf(draft.base) + 1, draft.snapshot, draft.state.look().logs(), target, workers);
     pass.reuse(reusable);
+    pass.keep(lost.kept());
     return pass;
   }
 

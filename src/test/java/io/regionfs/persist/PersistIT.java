@@ -186,6 +186,42 @@ class PersistIT {
   }
 
   @Test
+  @Tag("full")
+  void theLogsOfADeadHostDoNotKeepLaterCheckpointsFromTheTarget() throws Exception {
+    try (ClusterFixture cluster = new ClusterFixture(2)) {
+      Path job = Files.createDirectory(cluster.mnt(1).resolve("job"));
+      Path there = cluster.mnt(2).resolve("job");
+      Files.write(job.resolve("model"), new byte[100_000]);
+      Files.writeString(there.resolve("log"), "stored");
+      shell.regionfs("persist", job, disk).succeeded();
+      Process rank =
+          shell.start(
+              "sh",
+              "-c",
+              "exec >>\"$0/log\" 2>\"$0/errors\"; echo x >&2; echo lost; exec sleep 600",
+              there);
+      try {
+        await("the rank has written", () -> Files.readString(job.resolve("log")).contains("lost"));
+        DurableFiles.sync(there);
+        cluster.cluster("power-off", 2).succeeded();
+      } finally {
+        rank.destroyForcibly().waitFor();
+      }
+      for (int size : List.of(200_000, 300_000)) {
+        Files.write(job.resolve("model"), new byte[size]);
+        assertThat(shell.regionfs("persist", "--keep=1", job, disk).succeeded().err())
+            .containsPattern("log: .* stored copy is kept")
+            .containsPattern("errors: .* left out");
+      }
+      cluster.cluster("start", 2).succeeded();
+      assertThat(shell.regionfs("persist", job, disk).succeeded().out()).contains("unchanged");
+    }
+    shell.regionfs("load", disk, top.resolve("loaded")).succeeded();
+    assertThat(top.resolve("loaded/model")).hasSize(300_000);
+    assertThat(top.resolve("loaded/log")).hasContent("stored");
+  }
+
+  @Test
   void readOnlyDirectoriesNeedNoPrivilege() throws Exception {
     String script =
         """

@@ -9,6 +9,7 @@ import io.regionfs.archive.Progress;
 import io.regionfs.posix.FileStat;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
@@ -119,6 +120,68 @@ class StabilityTest extends PersistFixture {
   }
 
   @Test
+  void aShorterFileThatReplacesAnotherByARenameIsWhole() throws IOException {
+    write("model", LARGE);
+    ahead = HOUR.negated();
+    pass(JobState.SUCCEEDED);
+    write("next", 1000);
+    Files.setLastModifiedTime(tree.resolve("next"), FileTime.from(Instant.now().minusSeconds(1)));
+    Files.move(tree.resolve("next"), tree.resolve("model"), StandardCopyOption.ATOMIC_MOVE);
+    assertThat(latePass(JobState.RUNNING)).isEqualTo(Stability.QUIET);
+    assertThat(Generation.numbers(target)).containsExactly(2L);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"events,1", "step-1.ckpt,2"})
+  void aKilledJobsLastFileCountsOnlyIfItCanBeCompared(String earlier, long resumed)
+      throws IOException {
+    write(earlier, 1 << 20);
+    pass(JobState.RUNNING);
+    write("step-2.ckpt", 1 << 20);
+    Files.setLastModifiedTime(tree.resolve(earlier), FileTime.fromMillis(0));
+    try (Persister persister = persister()) {
+      persister.onJobKilled();
+      persister.onJobEnded(JobState.WARNED);
+      persister.persist(new Progress());
+    }
+    assertThat(resumed(HOUR)).isEqualTo(resumed);
+  }
+
+  @Test
+  void aFirstCheckpointCountsWhenItIsQuiet() throws Exception {
+    pass(JobState.RUNNING);
+    write("step-1/config", 10);
+    assertThat(pass(JobState.RUNNING)).isEqualTo(Stability.PARTIAL);
+    checkpoint(1);
+    try (Persister persister = persister()) {
+      Persister.Outcome fresh = persister.persist(new Progress());
+      assertThat(resumed(HOUR)).isOne();
+      ahead = HOUR.multipliedBy(2);
+      assertThat(persister.confirm(fresh).stability()).isEqualTo(Stability.QUIET);
+    }
+  }
+
+  @Test
+  void theFirstCheckpointsAreComparedWithEachOther() throws IOException {
+    pass(JobState.RUNNING);
+    checkpoint(1);
+    Files.setLastModifiedTime(tree.resolve("step-1"), FileTime.fromMillis(0));
+    write("step-2/shard-0", LARGE);
+    assertThat(pass(JobState.RUNNING)).isEqualTo(Stability.PARTIAL);
+    checkpoint(2);
+    assertThat(pass(JobState.RUNNING)).isEqualTo(Stability.RECENT);
+  }
+
+  @Test
+  void aCheckpointWithASmallOpenFileIsPartial() throws IOException {
+    checkpoint(1);
+    pass(JobState.RUNNING);
+    checkpoint(2);
+    Files.setAttribute(tree.resolve("step-2/state"), "user:regionfs.version", new byte[0]);
+    assertThat(pass(JobState.RUNNING)).isEqualTo(Stability.PARTIAL);
+  }
+
+  @Test
   void aLastPassConfirmsItsGeneration() throws Exception {
     checkpoint(1);
     pass(JobState.SUCCEEDED);
@@ -189,8 +252,11 @@ class StabilityTest extends PersistFixture {
     assertThat(resumed(HOUR)).isEqualTo(3);
   }
 
-  @Test
-  void theRemovedShardOfALostHostStaysInTheTarget() throws IOException {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void theRemovedShardOfALostHostStaysInTheTarget(boolean hasMarker) throws IOException {
+    rule = new QuietRule(HOUR, new Exclusions(hasMarker ? List.of("done") : List.of()));
+    write("done", 0);
     for (int host = 1; host <= 2; host++) {
       write("shard-" + host, LARGE);
       Files.setAttribute(
@@ -200,7 +266,7 @@ class StabilityTest extends PersistFixture {
     pass(JobState.RUNNING);
     Files.delete(tree.resolve("shard-2"));
     assertThat(latePass(JobState.RUNNING)).isEqualTo(Stability.PARTIAL);
-    assertThat(contents(load(resumed(HOUR)))).hasSize(2);
+    assertThat(contents(load(resumed(HOUR)))).containsKeys("shard-1", "shard-2");
   }
 
   @Test

@@ -225,6 +225,11 @@ public final class Schedule implements AutoCloseable {
     persister.onJobEnded(state);
   }
 
+  /** For any thread. */
+  public void onJobKilled() {
+    persister.onJobKilled();
+  }
+
   /** Whether a pass has failed only because there are no files. */
   public static boolean isEmptyDirectory(CommandException failure) {
     return failure.getCause() instanceof RefusedException refusal && refusal.isEmpty();

@@ -37,6 +37,9 @@ import picocli.CommandLine.Model.CommandSpec;
  * thread at a time, except {@link #hurry}.
  */
 final class PersistedDirectories implements AutoCloseable {
+  /** The exit code of a shell or srun whose program has got SIGKILL. */
+  private static final int KILLED = 128 + 9;
+
   private final PersistOptions options;
   private final PersistOptions.Plan plan;
   private final CommandSpec command;
@@ -147,6 +150,9 @@ final class PersistedDirectories implements AutoCloseable {
    * @param wasWarned asked only if that matters
    */
   void onCommandEnded(int exitCode, BooleanSupplier wasWarned) {
+    if (exitCode == KILLED) {
+      directories.forEach(directory -> directory.schedule.onJobKilled());
+    }
     if (!isEmpty()) {
       JobState state =
           exitCode == 0
