@@ -33,7 +33,9 @@ final class RollCall {
     long deadline = System.nanoTime() + PATIENCE.toNanos();
     while (!open.isEmpty() && System.nanoTime() - deadline < 0) {
       LockSupport.parkNanos(POLL.toNanos());
-      open.retainAll(box.names());
+      if (open.retainAll(box.names())) {
+        deadline = System.nanoTime() + PATIENCE.toNanos(); // many hosts answer one after another
+      }
     }
     for (String call : open) {
       box.remove(call.replace(Mailbox.CALL, Mailbox.PRESENCE));
