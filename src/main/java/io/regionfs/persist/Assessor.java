@@ -200,7 +200,7 @@ final class Assessor {
   /**
    * The files that got their names after their last write, so their writers had finished them. A
    * rename changes the times of the inode and of its directory. So does a load, whose files are
-   * older than the generation.
+   * older than the generation. A new file of a mount has such times until its first write.
    */
   private static Set<String> renamedSince(Manifest base, State state) {
     Map<String, Instant> directories =
@@ -212,6 +212,7 @@ final class Assessor {
             file -> {
               Instant written = file.stat().modified();
               return !file.isWritten()
+                  && file.stat().size() > 0
                   && written.isAfter(base.header().time())
                   && file.stat().changed().isAfter(written)
                   && directories

@@ -91,6 +91,9 @@ record LostFiles(Set<String> names, List<Manifest.Entry> kept) {
     /** The shapes of large files, and of the nearest numbered directories above them. */
     private final Set<String> checkpoints = new HashSet<>();
 
+    /** The directories that have large files. */
+    private final Set<String> checkpointDirectories = new HashSet<>();
+
     private final Instant lastCheckpoint;
 
     Roles(Set<String> lost, Collection<FileStatus> files, List<Manifest.Entry> entries) {
@@ -110,6 +113,7 @@ record LostFiles(Set<String> names, List<Manifest.Entry> kept) {
       sizes.values().removeIf(size -> size < large);
       for (String name : sizes.keySet()) {
         checkpoints.add(CheckpointShapes.shapeOf(name));
+        checkpointDirectories.add(FileNames.parent(name));
         upwards(FileNames.parent(name))
             .filter(CheckpointShapes::isNumbered)
             .findFirst()
@@ -139,7 +143,14 @@ record LostFiles(Set<String> names, List<Manifest.Entry> kept) {
       boolean hasGrown = copy != null && file.stat().size() > copy.file().size();
       return file.isWritten()
           || hasGrown
-          || lastCheckpoint.isAfter(file.stat().modified().plus(quietTime));
+          || (lastCheckpoint.isAfter(file.stat().modified().plus(quietTime))
+              && !recursWithCheckpoints(file.name()));
+    }
+
+    /** A rank saves its small state long before the large files beside it are finished. */
+    private boolean recursWithCheckpoints(String name) {
+      return finished.contains(CheckpointShapes.shapeOf(name))
+          && checkpointDirectories.contains(FileNames.parent(name));
     }
   }
 }

@@ -29,6 +29,9 @@ class LostFilesTest extends PersistFixture {
     write("run-7/step-1/shard-0", LARGE);
     write("last.ckpt", LARGE);
     write("run-7/log", 10);
+    write("last/model", LARGE);
+    write("last/rng-1", 10);
+    write("step-1.rng", 10);
     return LostFiles.of(
         Set.of(file.name()),
         List.of(file, status("run-7/step-2/shard-0", LARGE, 0, false)),
@@ -55,6 +58,8 @@ class LostFilesTest extends PersistFixture {
     "run-7/step-2/shard-1,0,0,true",
     "run-7/step-2/rng/1,10,60,false",
     "last.ckpt,0,0,true",
+    "last/rng-1,10,60,false",
+    "step-2.rng,10,60,false",
     "best.pt,50000,60,false",
     "latest,5,0,false"
   })

@@ -131,6 +131,19 @@ class StabilityTest extends PersistFixture {
     assertThat(Generation.numbers(target)).containsExactly(2L);
   }
 
+  @Test
+  void anEmptyFileIsCutAlthoughItsTimesSuggestARename() throws IOException {
+    write("shard-0", LARGE);
+    ahead = HOUR.negated();
+    pass(JobState.SUCCEEDED);
+    write("shard-0", 0);
+    Files.setLastModifiedTime(
+        tree.resolve("shard-0"), FileTime.from(Instant.now().minusSeconds(1)));
+    write("shard-1", LARGE);
+    assertThat(latePass(JobState.RUNNING)).isEqualTo(Stability.PARTIAL);
+    assertThat(Generation.numbers(target)).contains(1L);
+  }
+
   @ParameterizedTest
   @CsvSource({"events,1", "step-1.ckpt,2"})
   void aKilledJobsLastFileCountsOnlyIfItCanBeCompared(String earlier, long resumed)
