@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of scripts/test: real training frameworks under a real Slurm.
+# Part of scripts/test: real training frameworks under a real Slurm, and under a memory limit.
 
 # shellcheck disable=SC2154 # top is lib.sh's
 test_frameworks() {
@@ -14,7 +14,8 @@ test_frameworks() {
     touch "$python/complete"
   fi
   compile_tests io/regionfs/testing/cluster/ClusterFixture
-  mapfile -t selectors < <(selected "${@:-FrameworksIT}")
+  [ $# -gt 0 ] || set -- FrameworksIT LimitedJobIT
+  mapfile -t selectors < <(selected "$@")
   mapfile -t java < <(launcher "$reports" "-Dregionfs.frameworks=$python" -Dregionfs.test.patience=2)
   rm -rf -- "$reports"
   (cd "$top" && "${java[@]}" --exclude-engine=jqwik "${selectors[@]}" </dev/null) | outcomes || status=$?
