@@ -225,7 +225,7 @@ public final class MetaDaemon implements ServingProcess {
             "activity of all nodes",
             new ActivityReport(
                 new ClusterActivity(transport),
-                new KnownPeers(client),
+                new KnownPeers(client, client),
                 new MetadataReport(transport, () -> addresses, client),
                 new ManualDeployment(null)));
     PageData data = lifetimes.add("data of the page", new PageData(report));

@@ -68,7 +68,7 @@ record NodeAdministration(
     Session session = parts.session();
     Lifetimes lifetimes = session.transports().lifetimes();
     RpcTransport transport = session.transports().calls();
-    KnownPeers peers = new KnownPeers(impatient);
+    KnownPeers peers = new KnownPeers(impatient, session.metadata());
     NodeMetrics metrics = new NodeMetrics(registry);
     metrics.observe(session.name(), session.membership());
     metrics.observe(parts.mount());

@@ -110,6 +110,14 @@ final class KnownNodes {
     }
   }
 
+  /** See {@link MetadataClient#nodesBy}. */
+  List<ClusterNode> renewBy(Supplier<List<ClusterNode>> question) {
+    long asked = version;
+    List<ClusterNode> nodes = question.get();
+    var unused = heard(nodes, asked);
+    return nodes;
+  }
+
   /** See {@link MetadataClient#steadyNodes}. */
   List<ClusterNode> steady() {
     Listing known = listing;

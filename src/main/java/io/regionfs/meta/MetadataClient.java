@@ -452,6 +452,11 @@ public final class MetadataClient implements Metadata {
     return known.steady();
   }
 
+  /** The {@link #nodes} of another client. They spare this one its next question. */
+  public List<ClusterNode> nodesBy(Metadata other) {
+    return known.renewBy(other::nodes);
+  }
+
   @Override
   public void distrustRecentNodes() {
     known.distrust();

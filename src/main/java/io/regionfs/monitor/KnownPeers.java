@@ -19,6 +19,7 @@ public final class KnownPeers {
   private static final Duration FRESH = Duration.ofSeconds(2);
 
   private final MetadataClient impatient;
+  private final MetadataClient own;
   private final RenewedValue<Listing> listing;
   private volatile List<ClusterNode> last = List.of();
 
@@ -26,8 +27,10 @@ public final class KnownPeers {
 
   /**
    * @param impatient a client that fails soon instead of waiting until the service answers
+   * @param own the client with which this process works
    */
-  public KnownPeers(MetadataClient impatient) {
+  public KnownPeers(MetadataClient impatient, MetadataClient own) {
+    this.own = own;
     this.impatient = impatient;
     this.listing =
         new RenewedValue<>(
@@ -36,7 +39,7 @@ public final class KnownPeers {
 
   private Listing ask() {
     try {
-      last = impatient.nodes().stream().filter(node -> !node.program()).toList();
+      last = own.nodesBy(impatient).stream().filter(node -> !node.program()).toList();
       return new Listing(last, true);
     } catch (FsException e) {
       return new Listing(last, false);
