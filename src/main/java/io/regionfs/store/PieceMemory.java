@@ -61,7 +61,14 @@ final class PieceMemory {
       lock.unlockExclusive();
     }
     try {
-      memory.fill(fd, offset, address, length, filling.incrementAndGet() == 1 || !MAPS_IN_PARALLEL);
+      boolean alone = filling.incrementAndGet() == 1;
+      if (MAPS_IN_PARALLEL || memory.makesHugePages()) {
+        memory.fill(fd, offset, address, length, alone);
+      } else {
+        synchronized (this) { // at the file's lock in the kernel, waiting threads would spin
+          memory.fill(fd, offset, address, length, true);
+        }
+      }
     } finally {
       filling.decrementAndGet();
       LibC.INSTANCE.close(fd);
