@@ -141,10 +141,11 @@ record LostFiles(Set<String> names, List<Manifest.Entry> kept) {
         return false;
       }
       boolean hasGrown = copy != null && file.stat().size() > copy.file().size();
+      boolean isOld = lastCheckpoint.isAfter(file.stat().modified().plus(quietTime));
+      boolean wasLog = copy != null && copy.log();
       return file.isWritten()
-          || hasGrown
-          || (lastCheckpoint.isAfter(file.stat().modified().plus(quietTime))
-              && !recursWithCheckpoints(file.name()));
+          || (hasGrown && wasLog)
+          || ((hasGrown || isOld) && !recursWithCheckpoints(file.name()));
     }
 
     /** A rank saves its small state long before the large files beside it are finished. */

@@ -59,6 +59,7 @@ class LostFilesTest extends PersistFixture {
     "run-7/step-2/rng/1,10,60,false",
     "last.ckpt,0,0,true",
     "last/rng-1,10,60,false",
+    "last/rng-1,11,0,false",
     "step-2.rng,10,60,false",
     "best.pt,50000,60,false",
     "latest,5,0,false"
