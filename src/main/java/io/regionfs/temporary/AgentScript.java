@@ -55,12 +55,17 @@ final class AgentScript {
     }
   }
 
-  /** The script that runs a command of RegionFS on a member, instead of an agent. */
-  static String ofCommand(ClusterPlan plan, String host, List<String> arguments)
+  /**
+   * The script that runs a command of RegionFS on a member, instead of an agent.
+   *
+   * @param lifeline whether the command gets no stdin, and is ended when that is closed
+   */
+  static String ofCommand(ClusterPlan plan, String host, List<String> arguments, boolean lifeline)
       throws IOException {
     return variable("base", plan.access().stateDirectory())
         + variable("name", WorkDirectory.name(plan.mountPoint(), host))
         + variable("called", Program.called())
+        + variable("lifeline", lifeline ? "yes" : "")
         + variable("columns", System.getenv().getOrDefault("COLUMNS", ""))
         + arguments.stream()
             .map(AgentScript::quote)

@@ -70,7 +70,11 @@ public record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) 
     String encoded = Base64.getEncoder().encodeToString(script.getBytes(StandardCharsets.UTF_8));
     String command = "eval \"$(echo " + encoded + " | base64 -d)\"";
     List<String> words = new ArrayList<>(wayTo(host, terminal));
-    words.addAll(List.of("/bin/sh", "-c", usesSsh(host) ? "'" + command + "'" : command));
+    // A login shell that waited would die of Ctrl-C, which ssh reports like a failed connection.
+    words.addAll(
+        usesSsh(host)
+            ? List.of("exec /bin/sh -c '" + command + "'")
+            : List.of("/bin/sh", "-c", command));
     return builder(words);
   }
 

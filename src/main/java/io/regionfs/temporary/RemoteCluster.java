@@ -7,7 +7,6 @@ import io.regionfs.posix.Processes;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.agent.WorkDirectory;
-import java.io.File;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -85,8 +84,11 @@ public final class RemoteCluster {
   public int run(List<String> arguments) throws IOException, InterruptedException {
     boolean terminal = Processes.isInputTerminal() && Processes.isOutputTerminal();
     for (String host : hosts()) {
-      ProcessBuilder builder = commandOn(host, arguments, terminal).inheritIO();
-      Process process = (terminal ? builder : builder.redirectInput(new File("/dev/null"))).start();
+      // Without a terminal, ssh passes on neither a signal nor its own end.
+      String script = AgentScript.ofCommand(plan, host, arguments, !terminal);
+      ProcessBuilder builder = launcher.scriptOn(host, script, terminal).inheritIO();
+      Process process =
+          (terminal ? builder : builder.redirectInput(ProcessBuilder.Redirect.PIPE)).start();
       Runtime.getRuntime().addShutdownHook(new Thread(process::destroy, "hang-up"));
       if (!NOT_THERE.contains(process.waitFor())) {
         return process.exitValue();
@@ -95,9 +97,8 @@ public final class RemoteCluster {
     throw noAnswer();
   }
 
-  public ProcessBuilder commandOn(String host, List<String> arguments, boolean terminal)
-      throws IOException {
-    return launcher.scriptOn(host, AgentScript.ofCommand(plan, host, arguments), terminal);
+  public ProcessBuilder commandOn(String host, List<String> arguments) throws IOException {
+    return launcher.scriptOn(host, AgentScript.ofCommand(plan, host, arguments, false), false);
   }
 
   public CommandException noAnswer() {

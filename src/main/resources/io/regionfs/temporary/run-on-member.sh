@@ -10,4 +10,17 @@ unset REGIONFS_SECRET_FILE REGIONFS_ENCRYPT
 export REGIONFS_DRAIN_FILES_ONLY=1 # the caller moves the metadata replica: this host may have no ssh to the others
 [ -z "$columns" ] || export COLUMNS="$columns"
 export REGIONFS_CALLED="$called"
-exec "$launcher" "$@"
+if [ -z "$lifeline" ]; then
+  trap : INT QUIT # if this shell died of them, the caller would try the next host
+  "$launcher" "$@"
+  exit
+fi
+exec 3<&0
+"$launcher" "$@" </dev/null 3<&- &
+command=$!
+{ read -r _ <&3 || kill "$command"; } >/dev/null 2>&1 &
+watcher=$!
+wait "$command"
+status=$?
+kill "$watcher" 2>/dev/null
+exit "$status"

@@ -264,6 +264,24 @@ class UpIT {
   }
 
   @Test
+  void aForwardedCommandEndsWithItsCallerAndIsNotRepeatedElsewhere() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      String interrupt =
+          """
+          regionfs up /mnt/r --hosts gpu01,gpu02 --memory 32M || exit
+          bench='regionfs bench --cluster --seconds 1h /mnt/r'
+          runs() { ssh -n gpu02 ls /mnt/r | grep -q bench; }
+          $bench & until runs; do sleep 0.2; done
+          kill $!; while runs; do sleep 0.2; done
+          { until runs; do sleep 0.2; done; printf '\\003'; } | script -qec "$bench" /dev/null
+          echo "exit code $?"; ssh gpu02 ls /mnt/r; regionfs down /mnt/r""";
+      assertThat(hosts.on("login", interrupt).succeeded().out())
+          .contains("exit code 130")
+          .doesNotContain("regionfs-bench-");
+    }
+  }
+
+  @Test
   void aHostWhoseConnectionBreaksLeavesItsFilesToTheOthersAndLaterOnesAreNamed() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       String run =

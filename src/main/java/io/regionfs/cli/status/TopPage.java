@@ -73,7 +73,7 @@ final class TopPage {
           if (answer.isEmpty()) {
             remote =
                 cluster
-                    .commandOn(host, words, false)
+                    .commandOn(host, words)
                     .redirectError(ProcessBuilder.Redirect.INHERIT)
                     .start();
             answer = ask(remote, question);
