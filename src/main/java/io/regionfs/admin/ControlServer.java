@@ -53,7 +53,7 @@ public final class ControlServer implements AutoCloseable {
           Integer.MAX_VALUE,
           Integer.MAX_VALUE,
           Duration.ofDays(1),
-          "this mount's version of RegionFS knows no command %s: mount again with the new one");
+          "this mount's version of RegionFS knows no command %s: upgrade it with 'regionfs restart', or mount again");
 
   private static final Limits PUBLIC =
       new Limits(

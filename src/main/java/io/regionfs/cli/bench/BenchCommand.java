@@ -2,7 +2,6 @@ package io.regionfs.cli.bench;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
-import io.regionfs.admin.Program;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
@@ -144,8 +143,7 @@ public final class BenchCommand implements Callable<Integer> {
       throw new CommandException(
           "the check of "
               + Counts.of(report.failures(), "host")
-              + " has failed: see "
-              + Program.command("status", directory));
+              + " has failed: 'regionfs status' has the hosts' ids, and what is wrong");
     }
   }
 

@@ -63,14 +63,15 @@ final class ClusterBenchmark {
     Duration stepTime = Collections.max(List.of(SHORTEST_STEP, load.stepTime().dividedBy(usable)));
     List<ClusterReport.Peer> peers = new ArrayList<>();
     for (Host host : others) {
-      progress.accept(
-          "host %s is %s (%s of %s)"
-              .formatted(host.id(), host.name(), peers.size() + 1, others.size()));
+      progress.accept("host %s (%s of %s)".formatted(host.id(), peers.size() + 1, others.size()));
       String obstacle = obstacle(host);
-      peers.add(
-          obstacle == null
-              ? measure(host, stepTime)
-              : new ClusterReport.Peer(host.id(), List.of(), 0, obstacle, null));
+      if (obstacle == null) {
+        peers.add(measure(host, stepTime));
+      } else if (host.alive() || host.drained()) {
+        peers.add(ClusterReport.Peer.ofSkipped(host.id(), obstacle));
+      } else {
+        peers.add(ClusterReport.Peer.ofFailed(host.id(), obstacle));
+      }
     }
     return new ClusterReport(
         platform, ClusterReport.cardOf(platform.device()), load.threads(), peers);
@@ -103,12 +104,12 @@ final class ClusterBenchmark {
       long verified = benchmark.verify();
       for (Path file : benchmark.largeFiles()) {
         if (!host.name().equals(MountedPath.attribute(file, Metadata.HOME))) {
-          throw new IOException("its file went to another host");
+          throw new IOException("it did not take the file, so it is full or does not answer");
         }
       }
       return new ClusterReport.Peer(host.id(), steps, verified, null, null);
     } catch (IOException e) {
-      return new ClusterReport.Peer(host.id(), List.of(), 0, null, Directories.reason(e));
+      return ClusterReport.Peer.ofFailed(host.id(), Directories.reason(e));
     }
   }
 

@@ -33,7 +33,15 @@ record ClusterReport(Platform platform, List<String> card, long threads, List<Pe
       List<Figures> steps,
       long verifiedBytes,
       @Nullable String skipped,
-      @Nullable String failure) {}
+      @Nullable String failure) {
+    static Peer ofSkipped(long id, String reason) {
+      return new Peer(id, List.of(), 0, reason, null);
+    }
+
+    static Peer ofFailed(long id, String reason) {
+      return new Peer(id, List.of(), 0, null, reason);
+    }
+  }
 
   /** Source: Documentation/ABI/stable/sysfs-class-infiniband of Linux. */
   static List<String> cardOf(Platform.Device device) {

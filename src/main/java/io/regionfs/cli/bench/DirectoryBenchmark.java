@@ -112,7 +112,8 @@ final class DirectoryBenchmark implements AutoCloseable {
 
   static DirectoryBenchmark in(Path directory, Load load) throws IOException {
     if (load.bytes < CheckedFile.BLOCK) {
-      throw new IOException("there is too little free space");
+      throw new IOException(
+          "each thread needs a --size of 1M or more, and four times that of free space");
     }
     DirectoryBenchmark made =
         new DirectoryBenchmark(Files.createTempDirectory(directory, "regionfs-bench-"), load);

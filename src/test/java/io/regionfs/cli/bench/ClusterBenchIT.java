@@ -28,9 +28,9 @@ class ClusterBenchIT {
   @Test
   void reportsOnTheOtherHostWithoutNamingIt() throws Exception {
     try (ClusterFixture cluster = new ClusterFixture(2)) {
-      String report = bench(cluster).succeeded().out();
+      Shell.Result report = bench(cluster).succeeded();
 
-      assertThat(report)
+      assertThat(report.out() + report.err())
           .contains(
               System.getProperty("os.version"),
               "compiler C",
