@@ -18,6 +18,10 @@ final class ProfileText {
       Pattern.compile("(profile|services|sso-session)\\s+([\"']?)(.+)\\2");
   private static final Pattern SETTING = Pattern.compile("([^=:]+?)\\s*[=:]\\s*(.*)");
   private static final Pattern NOT_IN_NAMES = Pattern.compile("[^\\w/.%@:+-]");
+
+  /** Text from web pages has these. Python takes them for blanks, and Java does not. */
+  private static final Pattern NO_BREAK_SPACE = Pattern.compile("[\\u00a0\\u2007\\u202f]");
+
   private static final Set<String> REFERENCES = Set.of("source_profile", "services", "sso_session");
 
   private ProfileText() {}
@@ -33,7 +37,8 @@ final class ProfileText {
    * @throws IllegalArgumentException with the number of a wrong line, whose text may be a secret
    */
   static String normalized(String text) {
-    Map<String, Map<String, String>> sections = parse(text.replace("\ufeff", ""));
+    Map<String, Map<String, String>> sections =
+        parse(NO_BREAK_SPACE.matcher(text.replace("\ufeff", "")).replaceAll(" "));
     Map<String, String> inherited = sections.getOrDefault("DEFAULT", Map.of());
     StringBuilder strict = new StringBuilder();
     sections.forEach(

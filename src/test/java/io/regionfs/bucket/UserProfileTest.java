@@ -34,6 +34,7 @@ class UserProfileTest {
   @ValueSource(
       strings = {
         "[default]\nENDPOINT_URL = @",
+        "[default]\nendpoint_url\u00a0=\u00a0@\u00a0",
         "[default] ; mine\r\nEndpoint_Url: @\r\n  # until March\r\n",
         "[profile other]\n  region = x\n[default]\n\tregion = y\n\tendpoint_url=@",
         "[DEFAULT]\nendpoint_url = @\n[default]",
