@@ -58,6 +58,8 @@ def replace(name: str, version: int) -> None:
 def read(name: str) -> None:
     say("begin", time.monotonic_ns(), "read", name)
     try:
+        if random.random() < 0.3:
+            os.listdir(os.path.join(top, kind))  # packs the files, under the lease of their range
         with open(os.path.join(top, kind, name), "rb") as file:
             data = file.read()
     except OSError as error:

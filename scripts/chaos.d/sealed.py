@@ -95,6 +95,8 @@ def read_or_load(fd: int, offset: int, length: int) -> bytes:
 
 
 def read(path: str) -> str:
+    if random.random() < 0.3:
+        os.listdir(directory)  # as in origin.py
     with open(path, "rb", buffering=0) as file:
         stat = os.fstat(file.fileno())
         if stat.st_size not in SIZES:

@@ -28,6 +28,8 @@ record Fault(Kind kind, String target, Duration lasts) {
     TRANSFER("relieved as the leader"),
     FULL_DISK("left without room on its disk"),
     FULL_MEMORY("left without free memory"),
+    /** Its cached copies have to give way. */
+    LARGE_JOB("beside a job that needs its memory"),
     /** Files move to the host. */
     MOVE("given files"),
     DRAIN("drained");

@@ -3,7 +3,6 @@ package io.regionfs.chaos;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -11,8 +10,9 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * A file of a cache is read in one version that its origin has had, and no host goes back to an
- * older one. The loss of a host is never EIO. After a refresh, the cache has the last versions.
+ * A file of a cache is read in one version that its origin has had, and no host reads an older one
+ * than any host has before. The loss of a host is never EIO. After a refresh, the cache has the
+ * last versions.
  */
 final class OriginCheck implements Check {
   /** As in origin.py. */
@@ -40,7 +40,10 @@ final class OriginCheck implements Check {
             .filter(call -> call.is("replace"))
             .map(call -> call.request().get(1) + " " + call.request().get(2))
             .collect(Collectors.toSet());
-    Map<String, Long> seen = new HashMap<>();
+    Map<String, List<Call>> reads =
+        calls.stream()
+            .filter(call -> call.is("read") && call.isDone() && !call.answer().contains("torn"))
+            .collect(Collectors.groupingBy(call -> call.request().get(1)));
     for (Call call : calls) {
       String name = call.request().get(1);
       if (call.answer().contains("EIO")) {
@@ -49,8 +52,11 @@ final class OriginCheck implements Check {
         String version = call.answer().get(0);
         if (!version.equals("0") && !written.contains(name + " " + version)) {
           findings.add("no version of the origin: " + call);
-        } else if (seen.merge(call.host() + " " + name, Long.valueOf(version), Math::max)
-            > Long.parseLong(version)) {
+        } else if (reads.getOrDefault(name, List.of()).stream()
+            .anyMatch(
+                other ->
+                    other.end() <= call.start()
+                        && Long.parseLong(other.answer().get(0)) > Long.parseLong(version))) {
           findings.add("an older version than before: " + call);
         }
       }

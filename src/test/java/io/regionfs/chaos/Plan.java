@@ -39,6 +39,7 @@ final class Plan {
           Kind.BRIEF_CUT,
           Kind.SLOW,
           Kind.FULL_MEMORY,
+          Kind.LARGE_JOB,
           Kind.MOVE,
           Kind.DRAIN);
 
