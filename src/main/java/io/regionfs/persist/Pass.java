@@ -104,7 +104,7 @@ final class Pass {
         Item item =
             new Item(
                 new TreeSnapshot.Member(entry.file(), null),
-                Keys.file(name, path, items.size()),
+                Keys.file(/* pass= */ name, /* name= */ path, items.size()),
                 entry.log());
         item.kept = entry;
         item.key = entry.key();
