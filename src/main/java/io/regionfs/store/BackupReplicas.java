@@ -34,6 +34,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class BackupReplicas {
   private final SlotTable slots;
+  private final Consumer<InodeId> whenDropped;
   private final RegionContext host;
   private final Lock lock;
   private final ConcurrentMap<InodeId, Held> copies = new ConcurrentHashMap<>();
@@ -60,7 +61,8 @@ public final class BackupReplicas {
     }
   }
 
-  BackupReplicas(SlotTable slots, RegionContext host) {
+  BackupReplicas(SlotTable slots, RegionContext host, Consumer<InodeId> whenDropped) {
+    this.whenDropped = whenDropped;
     this.slots = slots;
     this.host = host.withoutQuotas();
     this.lock = host.environment().newLock();
@@ -256,6 +258,7 @@ public final class BackupReplicas {
         () -> {
           Held held = copies.remove(inode);
           if (held != null) {
+            whenDropped.accept(inode);
             held.region.drop(slots, false);
           }
         });

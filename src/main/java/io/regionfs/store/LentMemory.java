@@ -145,7 +145,7 @@ public final class LentMemory implements Regions {
     this.buffers = buffers;
     this.generation = environment.random().nextLong();
     this.hugePages = new HugePageMaker(host, regions.values());
-    this.held = new BackupReplicas(slots, host);
+    this.held = new BackupReplicas(slots, host, inode -> whenRemoved.accept(inode));
   }
 
   public Environment environment() {
@@ -336,7 +336,7 @@ public final class LentMemory implements Regions {
     return smallFiles;
   }
 
-  /** The listener hears of each region that ends or moves away. It must not wait. */
+  /** The listener hears of each region or backup that ends or moves away. It must not wait. */
   public void whenRemoved(Consumer<InodeId> listener) {
     whenRemoved = listener;
   }

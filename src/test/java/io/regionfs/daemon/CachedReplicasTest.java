@@ -16,6 +16,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.ReplicaSet;
 import io.regionfs.posix.SpareMemory;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
@@ -163,6 +164,26 @@ class CachedReplicasTest {
     assertThat(bytesFromHomes()).as("no piece goes before it is read").isEqualTo(16 * MIB);
     first.check(host(1));
     second.check(host(1));
+  }
+
+  @Test
+  void aReplicaEndsWithItsFileAlsoIfItsHomeHasBecomeABackup() {
+    cluster.addAll(2, 8 * MIB);
+    ModelFiles.set(host(0), InodeId.ROOT, "replicas", "2");
+    ModelFile file = made.sealed(host(0), InodeId.ROOT, MIB);
+    cluster.eventually(
+        () -> assertThat(operator.layout(file).parts()).noneMatch(ReplicaSet::lacksReplicas));
+    cluster.addAll(1, 4 * MIB);
+    file.check(host(2));
+    file.close(host(2));
+    assertThat(operator.move(file.inode, host(0), host(1))).isEmpty();
+    cluster.pass(Duration.ofSeconds(20));
+    assertThat(host(0).lent().heldCopies().has(file.inode)).isTrue();
+    assertThat(hasWhole(host(2), file)).isTrue();
+
+    host(1).files().unlink(InodeId.ROOT, Objects.requireNonNull(file.place).name());
+
+    cluster.eventually(() -> assertThat(host(2).lent().cached().all()).isEmpty());
   }
 
   @Test
