@@ -4,10 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.regionfs.posix.ShellWords;
+import io.regionfs.testing.Ports;
 import java.io.IOException;
-import java.net.BindException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -31,7 +30,7 @@ public final class S3Server implements AutoCloseable {
   private S3Server(Path directory, boolean tls) throws IOException {
     this.directory = Files.createDirectories(directory);
     this.tls = tls;
-    this.port = freePort();
+    this.port = Ports.reservePair(InetAddress.getLoopbackAddress());
     if (tls) {
       makeCertificate();
     }
@@ -62,17 +61,6 @@ public final class S3Server implements AutoCloseable {
         + "; "
         + ShellWords.command(
             "source", Path.of("src/test/resources/io/regionfs/s3.sh").toAbsolutePath());
-  }
-
-  /** Below the ephemeral ports, so that no connection takes it between a kill and a restart. */
-  private static int freePort() throws IOException {
-    for (int port = 12_000 + (int) (ProcessHandle.current().pid() % 1000) * 4; true; port++) {
-      try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
-        return socket.getLocalPort();
-      } catch (BindException taken) {
-        assertThat(port).isLessThan(20_000);
-      }
-    }
   }
 
   private void makeCertificate() throws IOException {

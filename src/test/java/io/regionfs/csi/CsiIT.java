@@ -71,7 +71,7 @@ class CsiIT extends SharedCluster {
     cluster = new ClusterFixture();
     mnt = cluster.newMountPoint("alpha");
     target = cluster.directory.resolve("pod");
-    port = ClusterFixture.freePort(18_900);
+    port = ClusterFixture.freePort();
     csi = new CsiClient(cluster.directory.resolve("plugins/csi.regionfs.io/csi.sock"));
     startPod("mount");
     startPod("driver");

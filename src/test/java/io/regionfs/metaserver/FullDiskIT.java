@@ -25,8 +25,6 @@ import org.junit.jupiter.api.Timeout;
 @Tag("full")
 class FullDiskIT {
 
-  private static final int FIRST_PORT = 17_700;
-
   private ClusterFixture mounts = new ClusterFixture();
   private Path disk = Path.of("");
 
@@ -48,7 +46,7 @@ class FullDiskIT {
 
   @Test
   void withoutRoomNothingChangesAndStatusSaysSo() throws Exception {
-    String address = FabricUnderTest.address() + ":" + ClusterFixture.freePort(FIRST_PORT);
+    String address = FabricUnderTest.address() + ":" + ClusterFixture.freePort();
     startReplica(address);
     Path mnt = mounts.newMountPoint("a");
     mounts.mount(mnt, "--meta", address).succeeded();
@@ -73,7 +71,7 @@ class FullDiskIT {
   void aServiceStartsOnADiskThatFilledWhileItWasDown() throws Exception {
     Path state = disk.resolve("state");
     Path mnt = mounts.newMountPoint("a");
-    String address = FabricUnderTest.address() + ":" + ClusterFixture.freePort(FIRST_PORT);
+    String address = FabricUnderTest.address() + ":" + ClusterFixture.freePort();
     startReplica(address);
     mounts.mount(mnt, "--meta", address, "-o", "dirsync").succeeded();
     Files.createDirectory(mnt.resolve("before"));

@@ -121,7 +121,7 @@ class RestartIT {
     assumeThat(HostFeatures.ofThisProcess().has(HostFeature.PASSTHROUGH))
         .as("passthrough")
         .isTrue();
-    String service = FabricUnderTest.address() + ":" + ClusterFixture.freePort(18_950);
+    String service = FabricUnderTest.address() + ":" + ClusterFixture.freePort();
     Path other = mounts.newMountPoint("other");
     mounts.mount(other, "--listen", service).succeeded();
     mounts.mount(mnt, "-o", "restart", "--meta", service).succeeded();
@@ -209,7 +209,7 @@ class RestartIT {
   @Test
   void aNodeGoesOnIfItsSuccessorHasAWrongSecret(@TempDir Path directory) throws Exception {
     Path secret = Files.writeString(Files.createTempFile(directory, "secret", ""), "1a".repeat(32));
-    String service = FabricUnderTest.address() + ":" + ClusterFixture.freePort(18_950);
+    String service = FabricUnderTest.address() + ":" + ClusterFixture.freePort();
     Path second = mounts.newMountPoint("second");
     mounts
         .mount(
@@ -287,7 +287,7 @@ class RestartIT {
   /** The node keeps such a file open in its own mount. Its end would wait for the changed page. */
   @Test
   void aMountInTheForegroundIsRestartedUnderAChangedMapping() throws Exception {
-    String service = FabricUnderTest.address() + ":" + ClusterFixture.freePort(18_950);
+    String service = FabricUnderTest.address() + ":" + ClusterFixture.freePort();
     Path other = mounts.newMountPoint("other");
     mounts.mount(other, "--listen", service).succeeded();
     Process command =

@@ -34,7 +34,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag("full")
 class MetaIT {
-  private static final int FIRST_PORT = 17_600;
 
   private final Shell shell = new Shell(Map.of());
   private final Map<Integer, Integer> ports = new HashMap<>();
@@ -43,11 +42,8 @@ class MetaIT {
 
   @BeforeEach
   void choosePorts() throws Exception {
-    int port = FIRST_PORT;
     for (int id = 1; id <= 4; id++) {
-      port = ClusterFixture.freePort(port);
-      ports.put(id, port);
-      port += 2;
+      ports.put(id, ClusterFixture.freePort());
     }
   }
 

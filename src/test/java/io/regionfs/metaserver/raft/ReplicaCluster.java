@@ -13,11 +13,11 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetXattr;
 import io.regionfs.testing.Polling;
+import io.regionfs.testing.Ports;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,11 +25,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
@@ -39,9 +37,6 @@ import java.util.stream.Stream;
 final class ReplicaCluster implements AutoCloseable {
   static final Duration ELECTION = Duration.ofSeconds(1);
   private static final Duration DEADLINE = Duration.ofSeconds(60);
-
-  /** A replica binds its port only later. */
-  private static final Set<Integer> GIVEN_PORTS = ConcurrentHashMap.newKeySet();
 
   private final Path directory;
   private final String clusterId;
@@ -77,19 +72,7 @@ final class ReplicaCluster implements AutoCloseable {
   /** With two free ports: this one and the next. */
   static InetSocketAddress freeAddress() {
     InetAddress loopback = InetAddress.getLoopbackAddress();
-    int port;
-    do {
-      port = ThreadLocalRandom.current().nextInt(10_000, 16_000) * 2;
-    } while (!GIVEN_PORTS.add(port) || !isFree(loopback, port) || !isFree(loopback, port + 1));
-    return new InetSocketAddress(loopback, port);
-  }
-
-  private static boolean isFree(InetAddress address, int port) {
-    try (ServerSocket socket = new ServerSocket(port, 1, address)) {
-      return socket.isBound();
-    } catch (IOException e) {
-      return false;
-    }
+    return new InetSocketAddress(loopback, Ports.reservePair(loopback));
   }
 
   RaftOptions options(int id) {

@@ -8,7 +8,6 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.mount.MountRemoval;
 import io.regionfs.cli.output.WorkDisplay;
-import io.regionfs.client.Addresses;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.KeptFiles;
@@ -17,6 +16,7 @@ import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountTable;
+import io.regionfs.testing.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
@@ -306,13 +306,9 @@ public final class ClusterFixture implements AutoCloseable {
     return "--meta=" + JsonFields.map(status(first), "node").get("rpcAddress");
   }
 
-  /** The first port from this one on at which a replica can listen. It also takes the next. */
-  public static int freePort(int first) throws IOException {
-    int port = first;
-    while (!Addresses.pairIsFree(InetAddress.getByName(FabricUnderTest.address()), port)) {
-      port += 2;
-    }
-    return port;
+  /** A port at which a replica can listen. It also takes the next. */
+  public static int freePort() throws IOException {
+    return Ports.reservePair(InetAddress.getByName(FabricUnderTest.address()));
   }
 
   public static void kill(RunningMounts.Entry node) {
