@@ -80,6 +80,9 @@ final class CachedFiles {
     long version = file.currentVersion();
     if (version != PageVersions.NONE) {
       versions.put(file.inode, version);
+      if (file.currentVersion() != version) { // a recall may have come too early to forget it
+        versions.forget(file.inode);
+      }
     }
     if (file.sealed || !file.isCurrent() || files.mappingCount() > MOST) {
       removeIfClosed(file.inode);

@@ -533,6 +533,7 @@ public final class PageCache {
   public void recallAll() {
     files.versions.forgetAll();
     List<CachedFile> open = files.all().stream().filter(file -> revoke(file) != null).toList();
+    files.versions.forgetAll(); // of files that were closed meanwhile
     if (!open.isEmpty()) {
       unleased.drop(open);
     }

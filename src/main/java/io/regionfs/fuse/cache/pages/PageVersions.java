@@ -65,7 +65,6 @@ final class PageVersions {
   }
 
   void forgetAll() {
-
     groups.clear();
   }
 
