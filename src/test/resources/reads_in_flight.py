@@ -39,11 +39,12 @@ def in_flight(samples):
         before = calls()
         with stopped(serving):
             contents = readers.map(Path.read_bytes, samples)
-            time.sleep(0.5)
+            time.sleep(0.8)
             with stopped(reading):
                 os.kill(serving, signal.SIGCONT)
-                time.sleep(0.3)
-                count = calls() - before
+                deadline = time.monotonic() + 0.8  # before the calls time out
+                while (count := calls() - before) < READERS and time.monotonic() < deadline:
+                    time.sleep(0.05)
         assert all(contents)
     return count
 

@@ -262,7 +262,7 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
     sends = new SendRing(this);
     if (getQp() instanceof PolledQueuePair pair) {
       pair.readWhenPolled(); // by a server's poller; by a client's callers, and with every tick
-      pair.completeSendsLazily(); // a full SendRing has two signalled messages
+      pair.completeSendsLazily(); // a full SendRing has several signalled messages
     }
   }
 

@@ -18,8 +18,12 @@ import java.nio.ByteBuffer;
 final class SendRing {
   private static final int TICKET_BYTES = 4;
 
-  /** A full ring has at least so many signalled messages, so a completion will come. */
-  private static final int SIGNALS_PER_ROUND = 2;
+  /**
+   * A full ring has at least so many signalled messages, so a completion will come. Messages after
+   * the last signalled one keep their buffers even when they are answered: they must leave room for
+   * the 12 calls that a home may have in flight, and for a ping.
+   */
+  private static final int SIGNALS_PER_ROUND = 4;
 
   private final ByteBuffer[] buffers;
   private final SVCPostSend[] sends;

@@ -27,6 +27,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
@@ -119,6 +120,29 @@ class DarpcTransportTest extends RpcContract {
       }
       for (Socket socket : halfOpen) {
         socket.close();
+      }
+    }
+  }
+
+  @Test
+  void thirteenRequestsLeaveWithoutAnAnswerHoweverManyCameBefore() throws Exception {
+    try (RpcServer server = transport().serve(anyPort(), RpcContract::echo);
+        Relay link = new Relay(server.address())) {
+      ClientConnection connection = ((DarpcTransport) transport()).newConnection();
+      connection.connect(null, link.address(), false);
+      for (int round = 0; round < DarpcOptions.defaults().depth(); round++) {
+        CallWait waiting = new CallWait(System.nanoTime() + LONG.toNanos(), () -> false);
+        List<PendingCall> calls = new ArrayList<>();
+        link.stall(true);
+        while (calls.size() < 13) {
+          calls.add(
+              Objects.requireNonNull(
+                  connection.send(request(round), waiting), "the connection is lost"));
+        }
+        link.stall(false);
+        for (PendingCall call : calls) {
+          assertThat(connection.await(call, waiting).getDetail()).isEqualTo(String.valueOf(round));
+        }
       }
     }
   }
