@@ -21,7 +21,6 @@ import picocli.CommandLine;
 
 /** The examples of the help texts work as they are printed, on hosts that are namespaces. */
 @SuppressWarnings("try") // an interrupt while the hosts are removed ends the test
-@Tag("full")
 class HelpExamplesIT {
   private static final Path SESSION =
       Shell.TOP.resolve("src/test/resources/io/regionfs/help-examples.txt");
@@ -63,6 +62,7 @@ class HelpExamplesIT {
   }
 
   @Test
+  @Tag("full")
   void theSessionSucceeds() throws Exception {
     assumeThat(FabricUnderTest.isRdma()).as("the hosts have RDMA devices").isFalse();
     for (String program :
