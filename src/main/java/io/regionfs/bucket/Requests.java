@@ -108,6 +108,7 @@ final class Requests implements AutoCloseable {
             .region(Region.of(endpoint.region()))
             .forcePathStyle(!endpoint.virtualHosts())
             .credentialsProvider(() -> credentialsOf(keys))
+            .putAuthScheme(new ChecksumSigning())
             .defaultsMode(DefaultsMode.LEGACY)
             .dualstackEnabled(false)
             .fipsEnabled(false)

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -274,6 +275,23 @@ class BucketFaultsTest {
       bucket.put("new", ByteBuffer.allocate(2 << 20));
     }
     assertThat(announced).startsWith(false).containsOnlyOnce(true);
+  }
+
+  @Test
+  void theSignatureCoversTheChecksumInsteadOfTheBody() throws IOException {
+    Map<String, List<String>> headers = new ConcurrentHashMap<>();
+    server.rule =
+        call -> {
+          if (call.getRequestMethod().equals("PUT")) {
+            headers.putAll(call.getRequestHeaders());
+          }
+          return false;
+        };
+
+    bucket.put("new", ByteBuffer.allocate(100));
+
+    assertThat(headers.get("X-amz-content-sha256")).containsExactly("UNSIGNED-PAYLOAD");
+    assertThat(headers.get("Authorization")).singleElement().asString().contains("content-md5");
   }
 
   @Test
