@@ -209,8 +209,11 @@ final class CachedFile {
     return valid;
   }
 
-  synchronized long currentVersion() {
-    return current ? version : PageVersions.NONE;
+  /** Under the monitor, so that a recall forgets the version afterwards, or finds none. */
+  synchronized void noteVersionIn(PageVersions versions) {
+    if (current && version != PageVersions.NONE) {
+      versions.put(inode, version);
+    }
   }
 
   /** The pages may be stale from now on. Returns whether they were current. */

@@ -77,13 +77,7 @@ final class CachedFiles {
   }
 
   void release(CachedFile file) {
-    long version = file.currentVersion();
-    if (version != PageVersions.NONE) {
-      versions.put(file.inode, version);
-      if (file.currentVersion() != version) { // a recall may have come too early to forget it
-        versions.forget(file.inode);
-      }
-    }
+    file.noteVersionIn(versions);
     if (file.sealed || !file.isCurrent() || files.mappingCount() > MOST) {
       removeIfClosed(file.inode);
     }
