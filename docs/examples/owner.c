@@ -6,6 +6,7 @@
 
 int main(int argc, char **argv) {
   int fd = open(argv[argc - 1], O_RDWR | O_CREAT, 0644);
+  if (fd < 0) return perror("open"), 1;
   if (ftruncate(fd, 1 << 20) != 0) return perror("ftruncate"), 1;
   volatile long *memory = mmap(NULL, 1 << 20, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   if (memory == MAP_FAILED) return perror("mmap"), 1;
