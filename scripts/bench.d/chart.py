@@ -1,16 +1,18 @@
-"""Draws the comparison with other filesystems as SVG: one bar for each row, on a logarithmic axis that begins at 1."""
+"""Draws the figures as SVG: bars for the comparison with other filesystems, and lines for time against hosts."""
 
 import math
 from dataclasses import dataclass
 from html import escape
 
 WIDTH, LABELS, MARGIN, LINE, TOP = 900, 410, 110, 18, 48
+PANEL_HEIGHT = 280
 
 STYLE = """
 text { font: 12px system-ui, sans-serif; fill: #1f2328 }
 .title { font-weight: 600 } .note { fill: #57606a; font-size: 11px }
 .grid { stroke: #8c959f; stroke-width: .5; opacity: .5 } .even { stroke: #57606a }
 .faster { fill: #0969da } .slower { fill: #bc4c00 } .ground { fill: #fff }
+polyline { fill: none; stroke-width: 2 } .faster-line { stroke: #2f81f7 } .slower-line { stroke: #db6d28; stroke-dasharray: 5 3 }
 @media (prefers-color-scheme: dark) {
 text { fill: #f0f6fc } .note { fill: #9198a1 } .even { stroke: #9198a1 }
 .faster { fill: #58a6ff } .slower { fill: #f0883e } .ground { fill: #0d1117 } }
@@ -28,8 +30,14 @@ def text(x: float, y: float, words: str, style: str = "", anchor: str = "start")
     return f'<text x="{x:.0f}" y="{y:.0f}" class="{style}" text-anchor="{anchor}">{escape(words)}</text>'
 
 
+def picture(height: int, shapes: list[str]) -> str:
+    return "\n".join([
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" width="{WIDTH}" height="{height}">',
+        f"<style>{STYLE}</style>", f'<rect class="ground" width="{WIDTH}" height="{height}"/>', *shapes, "</svg>\n"])
+
+
 def draw(groups: dict[str, list[Bar]]) -> str:
-    """Each group is drawn below its title. Ratios must be positive."""
+    """Each group is drawn below its title, on a logarithmic axis that begins at 1. Ratios must be positive."""
     powers = [math.log2(bar.ratio) for bars in groups.values() for bar in bars]
     low, high = math.floor(min(-1, *powers)), math.ceil(max(1, *powers))
     height = TOP + LINE * (len(powers) + 2 * len(groups)) - LINE // 2
@@ -39,7 +47,6 @@ def draw(groups: dict[str, list[Bar]]) -> str:
 
     even = x_of(0)
     shapes = [
-        f'<rect class="ground" width="{WIDTH}" height="{height}"/>',
         text(8, 18, "Speed-up over the fastest peer", "title"),
         text(even - 8, 18, "← peer is faster", "note", "end"), text(even + 8, 18, "RegionFS is faster →", "note")]
     for power in range(low, high + 1):
@@ -58,6 +65,47 @@ def draw(groups: dict[str, list[Bar]]) -> str:
                 f'<rect class="{"faster" if bar.ratio >= 1 else "slower"}" x="{left:.1f}" y="{y - 14}" '
                 f'width="{max(right - left, 1):.1f}" height="12"/>',
                 text(right + 6, y - 4, bar.caption, "note")]
-    return "\n".join([
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" width="{WIDTH}" height="{height}">',
-        f"<style>{STYLE}</style>", *shapes, "</svg>\n"])
+    return picture(height, shapes)
+
+
+@dataclass(frozen=True)
+class Panel:
+    """The seconds by the number of hosts, of RegionFS and of what is done instead."""
+
+    title: str
+    other: str
+    ours: dict[int, float]
+    theirs: dict[int, float]
+
+
+def panel_at(left: int, panel: Panel) -> list[str]:
+    """Both axes are linear, and time begins at 0."""
+    longest = max(*panel.ours.values(), *panel.theirs.values())
+    step = next(step for power in range(9) for digit in (1, 2, 5) if 5 * (step := digit * 10 ** power) >= longest)
+    most, bottom = step * math.ceil(longest / step), PANEL_HEIGHT - 44
+
+    def x_of(hosts: int) -> float:
+        return left + 52 + (WIDTH / 2 - 110) * (hosts - 1) / (max(panel.ours) - 1)
+
+    def y_of(seconds: float) -> float:
+        return float(bottom - (bottom - 62) * seconds / most)
+
+    right = x_of(max(panel.ours))
+    shapes = [text(left + 8, 20, panel.title, "title"), text((x_of(1) + right) / 2, bottom + 34, "hosts", "note", "middle")]
+    shapes += [text(x_of(hosts), bottom + 18, str(hosts), "note", "middle") for hosts in panel.ours]
+    for seconds in range(0, most + 1, step):
+        shapes += [
+            f'<path class="grid" d="M{x_of(1):.0f} {y_of(seconds):.0f}H{right:.0f}"/>',
+            text(x_of(1) - 10, y_of(seconds) + 4, f"{seconds} s", "note", "end")]
+    for style, label, indent, times in (("faster", "RegionFS", 8, panel.ours), ("slower", panel.other, 100, panel.theirs)):
+        points = [(x_of(hosts), y_of(seconds)) for hosts, seconds in times.items()]
+        path = " ".join(f"{x:.1f},{y:.1f}" for x, y in points)
+        shapes += [
+            text(left + indent, 40, f"● {label}", style), f'<polyline class="{style}-line" points="{path}"/>',
+            *(f'<circle class="{style}" cx="{x:.1f}" cy="{y:.1f}" r="3.5"/>' for x, y in points),
+            text(right + 8, points[-1][1] + 4, f"{times[max(times)]:.1f} s", style)]
+    return shapes
+
+
+def draw_panels(left: Panel, right: Panel) -> str:
+    return picture(PANEL_HEIGHT, [*panel_at(0, left), *panel_at(WIDTH // 2, right)])

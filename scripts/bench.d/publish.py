@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the figures of 'scripts/bench --json FILE' into docs/performance.md and README.md, and draws docs/peers.svg.
+"""Writes the figures of 'scripts/bench --json FILE' into docs/performance.md and README.md, and draws their charts.
 
 Each part in the files replaces that part in scripts/bench.d/published.json. The other parts stay, with their commit and machine.
 """
@@ -16,13 +16,13 @@ from pathlib import Path
 from typing import Any
 
 import chart
-from rows import ALWAYS_SHOWN, JOB_CLUSTERS, JOBS, NEVER_SHOWN, PEERS, SECTIONS, SEVERAL_HOSTS, USES, Section
+from rows import (
+    ALWAYS_SHOWN, JOB_CLUSTERS, JOBS, NEVER_SHOWN, PEERS, SCALING, SCALING_HOSTS, SECTIONS, SEVERAL_HOSTS, USES, Section)
 
 BEGIN, END = "<!-- figures: written by scripts/bench.d/publish.py -->\n", "<!-- end of figures -->\n"
 STORE = "scripts/bench.d/published.json"
 MIN_ROUNDS = 3
 UNCACHED = "_uncached"
-WITH_C2 = ", C2"
 # The releases of Linux whose features the ordinary users of 'programs' have.
 USERS = ("6.8", "5.15")
 HEADINGS = {"s": "seconds", "per s": "operations/s"}
@@ -175,33 +175,64 @@ def mean(ratios: Sequence[float | None]) -> str:
     return f"{statistics.geometric_mean(known):.1f}×" if len(known) == len(ratios) else ""
 
 
-def summary(groups: Groups, picture: str, brief: bool = False) -> str:
-    """The brief table has the clusters with C2 as a column, and the ordinary users only for programs."""
-
+def summary(groups: Groups) -> str:
     def line(title: str, rows: Sequence[Row], ours: str = "regionfs") -> list[str]:
         as_root = ours == "regionfs"
         ratios = [(ratio, row.workload) for row in rows if (ratio := row.speed_up if as_root else row.over_peers(ours))]
         if len(ratios) < len(rows):
             return []
         worst, workload = min(ratios)
-        with_c2 = groups.get(title + WITH_C2) if brief else None
         return [
-            title, mean([ratio for ratio, _ in ratios]), mean([row.speed_up for row in with_c2]) if with_c2 else "",
-            mean([row.over_peers("new") for row in rows]) if as_root else "",
-            "" if brief else mean([row.over_peers(ours, UNCACHED) for row in rows]),
-            "" if brief else f"{sum(ratio < 1 for ratio, _ in ratios)} of {len(rows)}", f"{times(worst)}: {workload}"]
+            title, mean([ratio for ratio, _ in ratios]), mean([row.over_peers("new") for row in rows]) if as_root else "",
+            mean([row.over_peers(ours, UNCACHED) for row in rows]),
+            f"{sum(ratio < 1 for ratio, _ in ratios)} of {len(rows)}", f"{times(worst)}: {workload}"]
 
     lines = []
     for title, rows in groups.items():
-        if brief and title.endswith(WITH_C2):
-            continue
         lines.append(line(title, rows))
-        if not brief or title == section_of("programs_sed").title:
-            lines += [line(f"The same without root, imitating Linux {release}", rows, f"user_{release}") for release in USERS]
-    head = [
-        "Workloads", "Speed-up", "With C2", "On a new cluster", "Over peers without caches", "RegionFS is slower in",
-        "Worst case"]
-    return f"{table(head, [each for each in lines if each])}\n\n![Speed-up over the fastest peer, for each workload]({picture})"
+        lines += [line(f"The same without root, imitating Linux {release}", rows, f"user_{release}") for release in USERS]
+    head = ["Workloads", "Speed-up", "On a new cluster", "Over peers without caches", "RegionFS is slower in", "Worst case"]
+    return f"{table(head, [each for each in lines if each])}\n\n![Speed-up over the fastest peer, for each workload](peers.svg)"
+
+
+def headlines(rows: Sequence[Row], groups: Groups) -> str:
+    """The README's table: each use as an ordinary user, against what that user would do instead."""
+    figures = {row.name: row.values for row in rows}
+    user = f"user_{USERS[0]}"
+
+    def use(flow: str) -> str:
+        return times(figures[f"uses_{flow}_{user}"]["ratio"])
+
+    def memory(flow: str) -> str:
+        values = figures[f"uses_{flow}_{user}"]
+        return f"{values['regionfs_MiB'] / values['tmpfs_MiB']:.1f}× the file"
+
+    def group(member: str, ours: str) -> str:
+        ratios = [ratio for row in groups[section_of(member).title] if (ratio := row.over_peers(ours))]
+        return f"{mean(ratios)} (mean of {len(ratios)}; worst {times(min(ratios))})"
+
+    return table(["Use", "Instead", "Speed", "Memory"], [
+        ["Send weights to a host, and map them", "a copy into its `/dev/shm`", use("weights"),
+         f"{memory('weights')} on each host"],
+        ["Read weights on eight hosts with slow links", "each copies from one server",
+         times(figures["scaling_weights_8"]["ratio"]), ""],
+        ["Read a cached data set, shuffled: first and second epoch", "a finished copy in each host's `/dev/shm`",
+         f"{use('cache_epoch')}; {use('cache_epoch_again')}", "one copy in the cluster, and page cache"],
+        ["Write a checkpoint; send it to a bucket over slow links", "`/dev/shm`; rclone on each host",
+         f"{use('checkpoint_write')}; {times(figures['shards_persist']['ratio'])}", memory("checkpoint_write")],
+        ["Programs, such as `git` and SQLite", "the fastest of GlusterFS, MooseFS and sshfs", group("programs_sed", user), ""],
+        ["Two hosts work in one directory (as root)", "the faster of GlusterFS and MooseFS",
+         group("jobs_two_log", "regionfs"), ""]])
+
+
+def scaling(rows: Sequence[Row]) -> str:
+    figures = {row.name: row.values for row in rows}
+
+    def seconds(use: str, key: str) -> dict[int, float]:
+        return {hosts: figures[f"scaling_{use}_{hosts}"][key] for hosts in SCALING_HOSTS}
+
+    return chart.draw_panels(*(
+        chart.Panel(title, other, seconds(use, "s"), seconds(use, "instead_s")) for use, (title, other) in SCALING.items()))
 
 
 def uses(rows: Sequence[Row]) -> list[str]:
@@ -266,7 +297,7 @@ def origins(parts: Parts) -> str:
 
 def page(parts: Parts, rows: Sequence[Row], groups: Groups) -> str:
     return "\n\n".join([
-        summary(groups, "peers.svg"), *uses(rows), *jobs(rows), *programs(rows), *features(rows),
+        summary(groups), *uses(rows), *jobs(rows), *programs(rows), *features(rows),
         "The figures come from these runs of `scripts/bench`:", origins(parts)])
 
 
@@ -293,7 +324,8 @@ def publish(files: Sequence[Path], top: Path) -> None:
     texts = {
         top / STORE: json.dumps(parts, indent=1) + "\n",
         performance: with_figures(performance, page(parts, rows, groups)),
-        readme: with_figures(readme, summary(groups, "docs/peers.svg", brief=True)),
+        readme: with_figures(readme, headlines(rows, groups)),
+        top / "docs/scaling.svg": scaling(rows),
         top / "docs/peers.svg": chart.draw({title: [bar(row) for row in group] for title, group in groups.items()})}
     for file, text in texts.items():
         file.write_text(text, encoding="utf-8")

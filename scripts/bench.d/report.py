@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 import jobs_report
-from rows import PEERS, USES, WITHOUT_TARGET, WORKLOADS
+from rows import PEERS, SCALING, SCALING_HOSTS, USES, WITHOUT_TARGET, WORKLOADS
 
 out, rounds, election, target = sys.argv[1], int(sys.argv[2]), float(sys.argv[3]), sys.argv[4]
 figures = {}
@@ -138,6 +138,14 @@ def shards() -> None:
                            for name in ("four", "one", "rclone"))
         figures[f"shards_{step}"] = {"ratio": peer / four, "at_least": 0.9, "s": four, "rclone_s": peer}
         figures[f"shards_{step}_scaling"] = {"ratio": four / one, "at_most": 1.1, "s": four, "one_host_s": one}
+
+
+def scaling() -> None:
+    for use in SCALING:
+        for count in SCALING_HOSTS:
+            own, other = (median_of(lambda r: loaded(f"scaling.{use}.{count}.{name}.{r}")["us"] / 1e6)
+                          for name in ("regionfs", "instead"))
+            figures[f"scaling_{use}_{count}"] = {"ratio": other / own, "s": own, "instead_s": other}
 
 
 def persist() -> None:
@@ -600,6 +608,8 @@ if os.path.exists(path("bucket.done")):
     bucket()
 if os.path.exists(path("shards.done")):
     shards()
+if os.path.exists(path("scaling.done")):
+    scaling()
 if os.path.exists(path("persist.done")):
     persist()
 if os.path.exists(path("objects.done")):

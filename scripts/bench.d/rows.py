@@ -63,6 +63,12 @@ JOBS = {
     "log": "appends to one log",
     "checkpoint": "checkpoint of 64 MiB"}
 
+# The title of each panel, and what is done without RegionFS.
+SCALING = {
+    "weights": ("Weights: each host reads 64 MiB, links of 100 Mbit/s", "each copies from one server"),
+    "checkpoint": ("Checkpoint: each host sends 64 MiB to a bucket, same links", "rclone on each")}
+SCALING_HOSTS = (1, 2, 4, 8)
+
 USES = {
     "checkpoint_write": "write a checkpoint",
     "checkpoint_read": "read it on its host",

@@ -54,11 +54,13 @@ class PublishTest {
         .contains("in one directory | 1,000 | 2,000 | 0.5× |")
         .contains("| 1 of 2 | 0.25×: append 20,000 lines")
         .contains("## What limits the speed");
-    assertThat(read(README))
-        .contains("| Programs on one host | 1.0× | – | 0.5× | 0.25×: append 20,000 lines")
-        .contains("| The same without root, imitating Linux 6.8 | 0.5× | – | – | 0.25×: append")
-        .doesNotContain("imitating Linux 5.15")
-        .contains("| Two hosts at once | 0.5× | – |");
+    assertThat(read(PAGE))
+        .contains(
+            "| Programs on one host | 1.0× | 0.5× |",
+            "| The same without root, imitating Linux 6.8 | 0.5× |",
+            "| Two hosts at once | 0.5× |")
+        .doesNotContain("imitating Linux 5.15");
+    assertThat(read(README)).contains("| 0.5× (mean of 2; worst 0.25×) |");
     var chart =
         DocumentBuilderFactory.newInstance()
             .newDocumentBuilder()
@@ -84,7 +86,7 @@ class PublishTest {
             "| Jobs on 2 hosts | 2.0× | 0.5× | 3.0× | 0 of 1 |",
             "| Jobs on 8 hosts | 4.0× | 2.0× | 4.0× |");
     assertThat(read(PAGE)).contains("| appends to one log | 1 (10%) |");
-    assertThat(read(README)).contains("| Jobs on 2 hosts | 2.0× | 5.0× | 0.5× |");
+    assertThat(read(README)).contains("| 2.0× (mean of 1; worst 2×) |");
   }
 
   @Test
@@ -93,12 +95,16 @@ class PublishTest {
         """
         "uses_weights_root": {"ratio": 2, "regionfs_s": 1, "regionfs_MiB": 64, "tmpfs_s": 2, "tmpfs_MiB": 65,
                               "sshfs_s": 9, "sshfs_MiB": 66, "moosefs_s": 8, "moosefs_MiB": 67},
-        "uses_weights_user_6.8": {"ratio": 0.5, "at_least": 0.8, "regionfs_s": 4, "regionfs_MiB": 128}
+        "uses_weights_user_6.8": {"ratio": 0.5, "at_least": 0.8, "regionfs_s": 4, "regionfs_MiB": 128, "tmpfs_MiB": 64},
+        "uses_cache_epoch_user_6.8": {"ratio": 0.1}, "uses_cache_epoch_again_user_6.8": {"ratio": 0.2},
+        "uses_checkpoint_write_user_6.8": {"ratio": 0.3, "regionfs_MiB": 64, "tmpfs_MiB": 64}
         """;
     assertThat(publish(figures("abc1234", uses)).exit()).isZero();
     assertThat(read(PAGE))
         .containsOnlyOnce("send weights")
         .contains("| 2 s, 65 MiB | 1 s, 64 MiB | 4 s, 128 MiB | 8 s, 67 MiB |");
+    assertThat(read(README))
+        .contains("| 0.5× | 2.0× the file on each host |", "| 0.1×; 0.2× |");
   }
 
   @Test
@@ -116,7 +122,7 @@ class PublishTest {
   void thePagesShowTheStoredFigures() throws Exception {
     assertThat(publish().exit()).isZero();
 
-    for (String name : List.of(PAGE, README, CHART)) {
+    for (String name : List.of(PAGE, README, CHART, "docs/scaling.svg")) {
       assertThat(read(name)).isEqualTo(Files.readString(Path.of(name)));
     }
   }
