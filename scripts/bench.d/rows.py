@@ -245,7 +245,7 @@ ALWAYS_SHOWN = {
     "home_read_4k", "home_read_1m", "copies_write_4k", "copies_write_1m", "copies_create_small", "copies_unlink_small",
     "stripes_new", "stripes_read_link", "move", "read_during_move", "encrypted_calls", "encrypted_read_4k", "encrypted_read_1m",
     "persist_disk_large", "persist_bucket_small", "persist_memory", "objects_time", "objects_heap",
-    "bucket_large_first", "bucket_large_far",
+    "bucket_large_first", "bucket_large_far", "shards_persist", "shards_load",
     "library_read_4k", "fail_over", "restart_planned", "requests_read_1", "requests_write_1", "requests_mixed_1", "up_1_host",
     *(f"{device}_read_{block}" for device in ("device", "siw", "rxe") for block in BLOCKS)}
 
