@@ -123,7 +123,7 @@ def load(file: Path) -> Parts:
     run = figures.pop("run")
     if not figures:
         raise Refusal(f"{file} has no figures: see what scripts/bench has printed")
-    options = dict(re.findall(r"(--(?:rounds|peers|failovers|size|hosts|inodes|jobs|warm-up)) (\S+)", run["arguments"]))
+    options = dict(re.findall(r"(--(?:rounds|peers|failovers|size|hosts|inodes|clusters|jobs|warm-up)) (\S+)", run["arguments"]))
     if int(options.get("--rounds", MIN_ROUNDS)) < MIN_ROUNDS:
         raise Refusal(f"{file} has too few rounds: measure again with --rounds {MIN_ROUNDS}")
     if "--jobs" in options:
