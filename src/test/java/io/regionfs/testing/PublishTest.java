@@ -103,8 +103,7 @@ class PublishTest {
     assertThat(read(PAGE))
         .containsOnlyOnce("send weights")
         .contains("| 2 s, 65 MiB | 1 s, 64 MiB | 4 s, 128 MiB | 8 s, 67 MiB |");
-    assertThat(read(README))
-        .contains("| 0.5× | 2.0× the file on each host |", "| 0.1×; 0.2× |");
+    assertThat(read(README)).contains("| 0.5× | 2.0× the file on each host |", "| 0.1×; 0.2× |");
   }
 
   @Test
