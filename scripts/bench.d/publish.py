@@ -103,6 +103,8 @@ class Row:
 
 # By the name of a part: its "origin", its "command" and its "rows".
 Parts = dict[str, dict[str, Any]]
+# The values of each row, by its name.
+Figures = dict[str, dict[str, Any]]
 # The rows that have a peer, by the title of their group.
 Groups = dict[str, list[Row]]
 
@@ -147,9 +149,12 @@ def load(file: Path) -> Parts:
     return parts
 
 
-def rows_of(parts: Parts) -> list[Row]:
+def figures_of(parts: Parts) -> Figures:
+    return {name: values for part in parts.values() for name, values in part["rows"].items()}
+
+
+def rows_of(figures: Figures) -> list[Row]:
     """In the order of rows.py."""
-    figures = {name: values for part in parts.values() for name, values in part["rows"].items()}
     known = [name for section in SECTIONS for name in section.labels if name in figures]
     return [row_of(name, figures[name]) for name in dict.fromkeys([*known, *figures])]
 
@@ -195,9 +200,8 @@ def summary(groups: Groups) -> str:
     return f"{table(head, [each for each in lines if each])}\n\n![Speed-up over the fastest peer, for each workload](peers.svg)"
 
 
-def headlines(rows: Sequence[Row], groups: Groups) -> str:
+def headlines(figures: Figures, groups: Groups) -> str:
     """The README's table: each use as an ordinary user, against what that user would do instead."""
-    figures = {row.name: row.values for row in rows}
     user = f"user_{USERS[0]}"
 
     def use(flow: str) -> str:
@@ -208,7 +212,11 @@ def headlines(rows: Sequence[Row], groups: Groups) -> str:
         return f"{values['regionfs_MiB'] / values['tmpfs_MiB']:.1f}× the file"
 
     def group(member: str, ours: str) -> str:
-        ratios = [ratio for row in groups[section_of(member).title] if (ratio := row.over_peers(ours))]
+        ratios = []
+        for row in groups[section_of(member).title]:
+            if not (ratio := row.over_peers(ours)):
+                raise Refusal(f"{row.name} has no figure for {ours}, but a mean must cover all: measure again")
+            ratios.append(ratio)
         return f"{mean(ratios)} (mean of {len(ratios)}; worst {times(min(ratios))})"
 
     return table(["Use", "Instead", "Speed", "Memory"], [
@@ -225,9 +233,7 @@ def headlines(rows: Sequence[Row], groups: Groups) -> str:
          group("jobs_two_log", "regionfs"), ""]])
 
 
-def scaling(rows: Sequence[Row]) -> str:
-    figures = {row.name: row.values for row in rows}
-
+def scaling(figures: Figures) -> str:
     def seconds(use: str, key: str) -> dict[int, float]:
         return {hosts: figures[f"scaling_{use}_{hosts}"][key] for hosts in SCALING_HOSTS}
 
@@ -235,9 +241,7 @@ def scaling(rows: Sequence[Row]) -> str:
         chart.Panel(title, other, seconds(use, "s"), seconds(use, "instead_s")) for use, (title, other) in SCALING.items()))
 
 
-def uses(rows: Sequence[Row]) -> list[str]:
-    figures = {row.name: row.values for row in rows}
-
+def uses(figures: Figures) -> list[str]:
     def cell(name: str, filesystem: str = "regionfs") -> str:
         values = figures.get(name, {})
         seconds = values.get(f"{filesystem}_s")
@@ -297,7 +301,7 @@ def origins(parts: Parts) -> str:
 
 def page(parts: Parts, rows: Sequence[Row], groups: Groups) -> str:
     return "\n\n".join([
-        summary(groups), *uses(rows), *jobs(rows), *programs(rows), *features(rows),
+        summary(groups), *uses(figures_of(parts)), *jobs(rows), *programs(rows), *features(rows),
         "The figures come from these runs of `scripts/bench`:", origins(parts)])
 
 
@@ -318,14 +322,15 @@ def publish(files: Sequence[Path], top: Path) -> None:
     parts: Parts = json.loads((top / STORE).read_text())
     for file in files:
         parts |= load(file)
-    rows = rows_of(parts)
+    figures = figures_of(parts)
+    rows = rows_of(figures)
     groups = compare(rows)
     performance, readme = top / "docs/performance.md", top / "README.md"
     texts = {
         top / STORE: json.dumps(parts, indent=1) + "\n",
         performance: with_figures(performance, page(parts, rows, groups)),
-        readme: with_figures(readme, headlines(rows, groups)),
-        top / "docs/scaling.svg": scaling(rows),
+        readme: with_figures(readme, headlines(figures, groups)),
+        top / "docs/scaling.svg": scaling(figures),
         top / "docs/peers.svg": chart.draw({title: [bar(row) for row in group] for title, group in groups.items()})}
     for file, text in texts.items():
         file.write_text(text, encoding="utf-8")

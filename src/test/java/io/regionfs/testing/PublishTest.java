@@ -135,6 +135,15 @@ class PublishTest {
     assertThat(top.resolve(PAGE)).hasSameBinaryContentAs(Path.of(PAGE));
   }
 
+  @Test
+  void aMeanThatWouldLackARowIsRefused() throws Exception {
+    Verdict verdict = publish(figures("abc1234", COMPARED.replace(", \"user_6.8\": 4", "")));
+
+    assertThat(verdict.exit()).isOne();
+    assertThat(verdict.out()).contains("programs_append has no figure for user_6.8");
+    assertThat(top.resolve(README)).hasSameBinaryContentAs(Path.of(README));
+  }
+
   private Path figures(String commit, String rows) throws Exception {
     return figures(commit, rows, 3);
   }
