@@ -207,9 +207,9 @@ def headlines(figures: Figures, groups: Groups) -> str:
     def use(flow: str) -> str:
         return times(figures[f"uses_{flow}_{user}"]["ratio"])
 
-    def memory(flow: str) -> str:
-        values = figures[f"uses_{flow}_{user}"]
-        return f"{values['regionfs_MiB'] / values['tmpfs_MiB']:.1f}× the file"
+    def memory(*flows: str) -> str:
+        ours, plain = (sum(figures[f"uses_{flow}_{user}"][key] for flow in flows) for key in ("regionfs_MiB", "tmpfs_MiB"))
+        return f"{ours / plain:.1f}×"
 
     def group(member: str, ours: str) -> str:
         ratios = []
@@ -221,13 +221,15 @@ def headlines(figures: Figures, groups: Groups) -> str:
 
     return table(["Use", "Instead", "Speed", "Memory"], [
         ["Send weights to a host, and map them", "a copy into its `/dev/shm`", use("weights"),
-         f"{memory('weights')} on each host"],
-        ["Read weights on eight hosts with slow links", "each copies from one server",
+         f"{memory('weights')} the file on each host"],
+        ["Read weights on eight hosts, at 100 Mbit/s each", "each copies from one server",
          times(figures["scaling_weights_8"]["ratio"]), ""],
-        ["Read a cached data set, shuffled: first and second epoch", "a finished copy in each host's `/dev/shm`",
+        ["Read a data set from a loaded cache, shuffled: first and second epoch", "a finished copy in each host's `/dev/shm`",
          f"{use('cache_epoch')}; {use('cache_epoch_again')}", "one copy in the cluster, and page cache"],
-        ["Write a checkpoint; send it to a bucket over slow links", "`/dev/shm`; rclone on each host",
-         f"{use('checkpoint_write')}; {times(figures['shards_persist']['ratio'])}", memory("checkpoint_write")],
+        ["Write a checkpoint", "`/dev/shm`", use("checkpoint_write"),
+         f"{memory('checkpoint_write')} the file; {memory('checkpoint_write', 'checkpoint_read')} once it is read"],
+        ["Send it to a bucket from eight hosts, at 100 Mbit/s each", "rclone on each host",
+         times(figures["scaling_checkpoint_8"]["ratio"]), ""],
         ["Programs, such as `git` and SQLite", "the fastest of GlusterFS, MooseFS and sshfs", group("programs_sed", user), ""],
         ["Two hosts work in one directory (as root)", "the faster of GlusterFS and MooseFS",
          group("jobs_two_log", "regionfs"), ""]])
@@ -278,7 +280,7 @@ def programs(rows: Sequence[Row]) -> list[str]:
         if "peer" in row.values and not row.name.startswith("jobs_") and (row.speed_up < 1 or row.name in ALWAYS_SHOWN):
             units.setdefault(HEADINGS.get(row.unit, row.unit), []).append(
                 [row.workload, row.figure("regionfs"), row.figure(row.values["peer"]), times(row.speed_up)])
-    return ["## Programs and transfers", "These tables have every loss and some gains. The chart has all workloads.", *(
+    return ["## Programs and transfers", "These tables have root's losses and some gains. The chart has all workloads.", *(
         table(["Workload", f"RegionFS, {unit}", f"Fastest peer, {unit}", "Speed-up"], lines) for unit, lines in units.items())]
 
 

@@ -97,6 +97,7 @@ class PublishTest {
                               "sshfs_s": 9, "sshfs_MiB": 66, "moosefs_s": 8, "moosefs_MiB": 67},
         "uses_weights_user_6.8": {"ratio": 0.5, "at_least": 0.8, "regionfs_s": 4, "regionfs_MiB": 128, "tmpfs_MiB": 64},
         "uses_cache_epoch_user_6.8": {"ratio": 0.1}, "uses_cache_epoch_again_user_6.8": {"ratio": 0.2},
+        "uses_checkpoint_read_user_6.8": {"ratio": 0.4, "regionfs_MiB": 32, "tmpfs_MiB": 0},
         "uses_checkpoint_write_user_6.8": {"ratio": 0.3, "regionfs_MiB": 64, "tmpfs_MiB": 64}
         """;
     assertThat(publish(figures("abc1234", uses)).exit()).isZero();
@@ -104,6 +105,7 @@ class PublishTest {
         .containsOnlyOnce("send weights")
         .contains("| 2 s, 65 MiB | 1 s, 64 MiB | 4 s, 128 MiB | 8 s, 67 MiB |");
     assertThat(read(README)).contains("| 0.5× | 2.0× the file on each host |", "| 0.1×; 0.2× |");
+    assertThat(read(README)).contains("| 0.3× | 1.0× the file; 1.5× once it is read |");
   }
 
   @Test
