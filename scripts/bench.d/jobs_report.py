@@ -54,6 +54,8 @@ def print_table(cluster: str, rows: dict[str, Row], columns: list[str]) -> None:
     if cluster in TARGETS and (mean := rows["mean"]["ratio"]):
         for name, value, target in zip(("mean", "worst"), (mean, min(ratios_of(rows, "ratio"))), TARGETS[cluster]):
             print(f"{name} of '{RATIOS['ratio']}' at least {target:.2f}: {'met' if value >= target else 'MISSED'}")
+    elif cluster in TARGETS:
+        print("no verdict on the targets: a job lacks a peer's time")
     print("warm after {warm_up_rounds} rounds, whose jobs took {warm_up_s:.0f} s".format_map(rows["mean"]))
 
 
@@ -66,6 +68,12 @@ def ratios_of(rows: dict[str, Row], ratio: str) -> list[float]:
     return [value for row in rows.values() if (value := row[ratio])]
 
 
+def mean_of(rows: dict[str, Row], ratio: str) -> float | None:
+    """None unless every job has this ratio: a job that all peers have failed has none."""
+    values = ratios_of(rows, ratio)
+    return geometric_mean(values) if len(values) == len(rows) else None
+
+
 def report(results: Path) -> dict[str, Row]:
     figures = {}
     for cluster in JOB_CLUSTERS:
@@ -75,7 +83,7 @@ def report(results: Path) -> dict[str, Row]:
         peers = (theirs / "done").read_text().split()[1:] if (theirs / "done").exists() else []
         sources = {"regionfs": ours, "new": ours, **dict.fromkeys(sorted(peers), theirs)}
         rows = {job: job_row(job, sources) for job in json.loads((ours / "new.1").read_text())}
-        rows["mean"] = {ratio: geometric_mean(values) if (values := ratios_of(rows, ratio)) else None for ratio in RATIOS}
+        rows["mean"] = {ratio: mean_of(rows, ratio) for ratio in RATIOS}
         rows["mean"].update(warm_up(ours))
         print_table(cluster, rows, [*sources, *RATIOS, "calls", "commits"])
         figures.update({f"jobs_{cluster}_{job}": row for job, row in rows.items()})
