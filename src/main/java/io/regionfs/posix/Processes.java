@@ -24,10 +24,7 @@ public final class Processes {
    */
   public static long startOf(long pid) {
     try {
-      String stat = read(Long.toString(pid), "stat");
-      // The second field is the program's name in parentheses. The name may itself contain blanks
-      // and parentheses.
-      String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
+      String[] fields = statAfterName(Long.toString(pid));
       return fields[0].equals("Z") || fields[0].equals("X") ? 0 : Long.parseLong(fields[19]);
     } catch (IOException e) {
       return 0;
@@ -86,6 +83,22 @@ public final class Processes {
   /** Whether this process prints its results on a terminal. */
   public static boolean isOutputTerminal() {
     return isTerminal(STDOUT);
+  }
+
+  /** Whether this process is in the group that gets the signals of its terminal's keys. */
+  public static boolean isInForeground() {
+    try {
+      String[] fields = statAfterName("self");
+      return fields[2].equals(fields[5]); // pgrp and tpgid
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** The program's name is in parentheses, and may itself contain blanks and parentheses. */
+  private static String[] statAfterName(String process) throws IOException {
+    String stat = read(process, "stat");
+    return stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
   }
 
   private static boolean isTerminal(int descriptor) {

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jline.utils.Signals;
@@ -26,6 +27,7 @@ public final class CommandProcess {
   /** For children that are about to end, such as the gzip of a process substitution. */
   private static final Duration LINGER = Duration.ofSeconds(2);
 
+  private static final int INTERRUPTED = 128 + 2;
   private static final long LOOK_MILLIS = 500;
   private static final String WATCHDOG =
       "trap '' USR1 USR2; while read -r line; do [ \"$line\" != done ] || exit; last=$line; done; exec \"$@\" $last";
@@ -39,6 +41,7 @@ public final class CommandProcess {
   private final Reporter reporter;
   private final JobEnd jobEnd;
   private final Duration grace;
+  private final AtomicInteger ctrlCs = new AtomicInteger();
   private volatile @Nullable Process running;
   private boolean wasSignalled;
 
@@ -52,11 +55,19 @@ public final class CommandProcess {
     this.grace = grace;
     this.reporter = reporter;
     FORWARDED.forEach((name, number) -> Signals.register(name, () -> forward(number)));
+    Signals.register("INT", this::onSigint);
   }
 
   /** Whether a signal to this process has ended the command. */
   public boolean wasSignalled() {
     return wasSignalled;
+  }
+
+  private void onSigint() {
+    if (Processes.isInForeground()) {
+      ctrlCs.incrementAndGet();
+    }
+    Runtime.getRuntime().exit(INTERRUPTED); // see Interruptible
   }
 
   private void forward(int signal) {
@@ -113,6 +124,7 @@ public final class CommandProcess {
     // At the end of the job, Slurm has signalled all processes of its steps.
     if (!jobEnd.hasBegun() || !Launcher.isInStep()) {
       spared = CommandSteps.warn(all.get(), reporter::say);
+      awaitAfterCtrlC(awaited);
       all.get().stream().filter(Predicate.not(spared::contains)).forEach(ProcessHandle::destroy);
       CommandTree.await(awaited, grace);
     }
@@ -132,6 +144,18 @@ public final class CommandProcess {
       CommandTree.await(awaited, CommandTree.GRACE);
     }
     CommandTree.kill(all);
+  }
+
+  /** The command has got the terminal's SIGINT too. A SIGTERM would kill it while it saves. */
+  private void awaitAfterCtrlC(Supplier<List<ProcessHandle>> processes)
+      throws InterruptedException {
+    Supplier<List<ProcessHandle>> awaited = () -> ctrlCs.get() == 1 ? processes.get() : List.of();
+    if (!CommandTree.await(awaited, LINGER).isEmpty()) {
+      reporter.say(
+          "waiting up to %d s for the command to end: another Ctrl-C sends SIGTERM at once"
+              .formatted(grace.toSeconds()));
+      CommandTree.await(awaited, grace);
+    }
   }
 
   /** An agent waits for its end. Unless it was told "done", it ends the command first. */

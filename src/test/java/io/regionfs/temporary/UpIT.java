@@ -264,6 +264,24 @@ class UpIT {
   }
 
   @Test
+  void ctrlCLetsTheCommandSaveAndASecondOneEndsIt() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String interrupt =
+          """
+          cat >command <<'END'
+          trap 'sleep 4; echo saved >/mnt/r/checkpoint; trap "" INT; touch saved' INT
+          touch ready; while :; do sleep 0.1; done
+          END
+          press() { until [ -e $1 ] || [ -e ended ]; do sleep 0.1; done; printf '\\003'; }
+          run='exec regionfs run /mnt/r --hosts gpu01 --memory 32M --grace 1h --stage-out out bash command'
+          { press ready; press saved; } | { script -qec "$run" /dev/null; echo "exit code $?"; touch ended; }""";
+      assertThat(hosts.on("login", interrupt).out()).contains("exit code 143");
+      assertThat(hosts.shared.resolve("out/checkpoint")).hasContent("saved");
+      assertThat(hosts.traces()).isEmpty();
+    }
+  }
+
+  @Test
   void aForwardedCommandEndsWithItsCallerAndIsNotRepeatedElsewhere() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       String interrupt =

@@ -87,7 +87,7 @@ public final class RunCommand implements Callable<Integer> {
       paramLabel = "TIME",
       description =
           "After a signal, give the command and the tasks of its srun so long between SIGTERM and"
-              + " SIGKILL. Default: 10s.")
+              + " SIGKILL, and as long between Ctrl-C and SIGTERM. Default: 10s.")
   private @Nullable String grace;
 
   @Option(
