@@ -6,12 +6,14 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.UUID;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -116,9 +118,21 @@ final class DirectoryBenchmark implements AutoCloseable {
           "each thread needs a --size of 1M or more, and four times that of free space");
     }
     DirectoryBenchmark made =
-        new DirectoryBenchmark(Files.createTempDirectory(directory, "regionfs-bench-"), load);
-    Runtime.getRuntime().addShutdownHook(made.cleaner); // for who interrupts it
+        new DirectoryBenchmark(directory.resolve("regionfs-bench-" + UUID.randomUUID()), load);
+    made.createRoot();
     return made;
+  }
+
+  /** The cleaner comes first and waits for this, so a signal at no moment leaves the directory. */
+  private synchronized void createRoot() throws IOException {
+    Runtime.getRuntime().addShutdownHook(cleaner);
+    try {
+      Files.createDirectory(
+          root, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    } catch (IOException e) {
+      Runtime.getRuntime().removeShutdownHook(cleaner);
+      throw e;
+    }
   }
 
   /** It is empty until the first step. */
@@ -170,7 +184,7 @@ final class DirectoryBenchmark implements AutoCloseable {
         sorted[(int) (sorted.length * 0.99)] / 1e3);
   }
 
-  private void removeAll() {
+  private synchronized void removeAll() {
     threads.shutdownNow();
     try {
       boolean unused = threads.awaitTermination(STOP_PATIENCE.toNanos(), TimeUnit.NANOSECONDS);
