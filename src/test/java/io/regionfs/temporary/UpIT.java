@@ -273,7 +273,8 @@ class UpIT {
           touch ready; while :; do sleep 0.1; done
           END
           press() { until [ -e $1 ] || [ -e ended ]; do sleep 0.1; done; printf '\\003'; }
-          run='exec regionfs run /mnt/r --hosts gpu01 --memory 32M --grace 1h --stage-out out bash command'
+          run='exec env --default-signal=INT' # tests in a background job inherit it as ignored
+          run+=' regionfs run /mnt/r --hosts gpu01 --memory 32M --grace 1h --stage-out out bash command'
           { press ready; press saved; } | { script -qec "$run" /dev/null; echo "exit code $?"; touch ended; }""";
       assertThat(hosts.on("login", interrupt).out()).contains("exit code 143");
       assertThat(hosts.shared.resolve("out/checkpoint")).hasContent("saved");
