@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.regionfs.posix.LibC;
+import io.regionfs.testing.cluster.DaemonAssertions;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -60,6 +61,7 @@ class KilledDaemonIT {
     command.add(MemoryMount.class.getName());
     command.add(directory.toString());
     command.addAll(List.of(how));
+    command.addAll(1, DaemonAssertions.javaOptions());
     Process daemon = new ProcessBuilder(command).redirectErrorStream(true).start();
     daemons.add(daemon);
     BufferedReader output =

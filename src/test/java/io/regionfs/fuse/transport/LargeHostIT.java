@@ -25,7 +25,8 @@ class LargeHostIT extends SharedCluster {
 
   @BeforeAll
   void enlarge() throws Exception {
-    cluster.restartBehind(2, "env", "REGIONFS_JAVA_OPTS=-XX:ActiveProcessorCount=64");
+    cluster.restartBehind(
+        2, "bash", "-c", "REGIONFS_JAVA_OPTS+=' -XX:ActiveProcessorCount=64'; exec \"$@\"", "-");
   }
 
   @Test

@@ -78,7 +78,7 @@ public final class Shell {
     return builder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
   }
 
-  private ProcessBuilder builder(Object... command) {
+  private ProcessBuilder builder(Object... command) throws IOException {
     List<String> words = new ArrayList<>();
     for (Object word : command) {
       words.add(word.toString());
@@ -86,11 +86,11 @@ public final class Shell {
     ProcessBuilder builder = new ProcessBuilder(words);
     builder.environment().putAll(environment);
     builder.environment().putIfAbsent("REGIONFS_COMPILER", "c1");
-    if (PROGRAM.equals(TOP)) { // a package runs as it does for users
-      builder
-          .environment()
-          .merge("REGIONFS_JAVA_OPTS", SHORT_LIVED, (given, own) -> own + " " + given);
+    String options = String.join(" ", DaemonAssertions.javaOptions());
+    if (PROGRAM.equals(TOP)) { // a package compiles as it does for users
+      options += " " + SHORT_LIVED;
     }
+    builder.environment().merge("REGIONFS_JAVA_OPTS", options, (given, own) -> own + " " + given);
     return builder;
   }
 
