@@ -1,5 +1,6 @@
 package io.regionfs.admin;
 
+import io.regionfs.posix.KernelPage;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -17,9 +18,6 @@ public final class ReplicaRun {
   /** A request to the socket for all users has a limit. Its paths take at most half of that. */
   private static final int MOST_PATH_CHARS = 2 << 20;
 
-  /** A cached replica takes whole pages. */
-  private static final long PAGE_BYTES = 4096;
-
   private final ControlClient node;
   private final ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> command;
   private final long ticket = ThreadLocalRandom.current().nextLong() | 1;
@@ -32,7 +30,7 @@ public final class ReplicaRun {
    */
   public record File(String path, String pathInMount, long inode, long size) {
     private long memory() {
-      return (size + PAGE_BYTES - 1) & -PAGE_BYTES;
+      return (size + KernelPage.BYTES - 1) & -KernelPage.BYTES;
     }
   }
 

@@ -7,6 +7,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.Pages;
@@ -19,7 +20,6 @@ import java.util.List;
  * of zeros are left out first, and then as many of them get memory as the file had.
  */
 final class SparseCopy {
-  private static final int PAGE_BYTES = (int) Pages.BYTES;
 
   private record Zeros(long offset, long length) {}
 
@@ -55,7 +55,7 @@ final class SparseCopy {
       boolean zeros = isZeroPage(buffer, from, length);
       to = from;
       do {
-        to = Math.min(length, to + PAGE_BYTES);
+        to = Math.min(length, to + KernelPage.BYTES);
       } while (to < length && isZeroPage(buffer, to, length) == zeros);
       if (zeros) {
         skipped.add(new Zeros(offset + from, to - from));
@@ -68,7 +68,7 @@ final class SparseCopy {
   /** Whether the page at this position of a buffer with so many bytes has only zeros. */
   private static boolean isZeroPage(TransferBuffer buffer, int position, int length) {
     long at = buffer.address() + position;
-    long end = buffer.address() + Math.min(length, position + PAGE_BYTES);
+    long end = buffer.address() + Math.min(length, position + KernelPage.BYTES);
     while (at + Long.BYTES <= end && Memory.getLong(at) == 0) {
       at += Long.BYTES;
     }

@@ -2,6 +2,7 @@ package io.regionfs.csi;
 
 import csi.v1.Csi.CapacityRange;
 import io.grpc.Status;
+import io.regionfs.model.Block;
 import java.math.BigDecimal;
 import java.util.Locale;
 import java.util.regex.Matcher;
@@ -14,7 +15,6 @@ final class Quantities {
       Pattern.compile(
           "(\\d{1,19}(?:\\.\\d{0,9})?|\\.\\d{1,9})(?:([KMGTP])i|([kMGTP])|[eE]\\+?(\\d{1,2}))?");
   private static final String UNITS = "KMGTP";
-  private static final long PAGE = 4096;
   private static final long MOST = 1L << 60;
 
   private Quantities() {}
@@ -42,7 +42,7 @@ final class Quantities {
     if (bytes <= 0 || bytes > MOST) {
       throw new IllegalArgumentException("a volume's size must be between 1 byte and 1Ei");
     }
-    return (bytes + PAGE - 1) / PAGE * PAGE;
+    return (bytes + Block.BYTES - 1) / Block.BYTES * Block.BYTES;
   }
 
   /** The least size in the range, or else the greatest, or else the usual one. */
@@ -52,7 +52,7 @@ final class Quantities {
         inPages(
             range.getRequiredBytes() != 0
                 ? range.getRequiredBytes()
-                : limit != 0 ? limit / PAGE * PAGE : usual);
+                : limit != 0 ? limit / Block.BYTES * Block.BYTES : usual);
     if (limit != 0 && bytes > limit) {
       throw Calls.refusal(
           Status.OUT_OF_RANGE, "a volume has whole pages, so the limit must be at least " + bytes);

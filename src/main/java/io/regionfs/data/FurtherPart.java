@@ -9,6 +9,7 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.placement.Placer;
+import io.regionfs.posix.KernelPage;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -46,7 +47,6 @@ final class FurtherPart {
   private static final long MOST_SLACK_BYTES = 8 << 20;
 
   private static final int SLACK_SHARE = 32;
-  private static final int PAGE_BYTES = 4096;
 
   /** A new part also needs so much room beyond its tail. */
   static final int BUFFER_BYTES = 1 << 20;
@@ -212,7 +212,7 @@ final class FurtherPart {
 
   /** The last component keeps at least one page. */
   private long pageInLast(long offset) {
-    return Math.max(last + PAGE_BYTES, offset / PAGE_BYTES * PAGE_BYTES);
+    return Math.max(last + KernelPage.BYTES, offset / KernelPage.BYTES * KernelPage.BYTES);
   }
 
   /** Returns false if one of the hosts is full or away, or still has old bytes of the file. */
@@ -221,7 +221,7 @@ final class FurtherPart {
     for (NodeId host : hosts) {
       try (Region replica = regions.beginPart(inode, host, next, bytesOf(tail) + BUFFER_BYTES);
           TransferBuffer buffer = regions.newBuffer(BUFFER_BYTES)) {
-        replica.writesInPiecesOf(PAGE_BYTES);
+        replica.writesInPiecesOf(KernelPage.BYTES);
         RegionCopy copy = new RegionCopy(file, replica, buffer);
         tail.forEach(range -> copy.copyAll(range.from, range.to));
       } catch (FsException e) {

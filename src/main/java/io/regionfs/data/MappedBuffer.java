@@ -3,6 +3,7 @@ package io.regionfs.data;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
@@ -16,7 +17,6 @@ import org.jspecify.annotations.Nullable;
  * memory when it is first touched. An RDMA device locks all pages when they are registered.
  */
 public final class MappedBuffer implements TransferBuffer {
-  private static final int PAGE_BYTES = 4096;
 
   private final long address;
 
@@ -45,7 +45,7 @@ public final class MappedBuffer implements TransferBuffer {
     if (bytes <= 0) {
       throw new IllegalArgumentException("buffer of " + bytes + " bytes");
     }
-    long mapped = ((long) bytes + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+    long mapped = ((long) bytes + KernelPage.BYTES - 1) / KernelPage.BYTES * KernelPage.BYTES;
     long address =
         LibC.INSTANCE.mmap(
             0,

@@ -6,6 +6,7 @@ import io.regionfs.data.Region.Turn;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.KernelPage;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -49,8 +50,6 @@ final class SizeChange {
 
   /** Without a renewal no attempt begins later, because others may take the turn soon. */
   private static final long TURN_NANOS = TimeUnit.SECONDS.toNanos(4);
-
-  private static final long PAGE_BYTES = 4096;
 
   private final Parts parts;
   private final TurnFences fences;
@@ -237,8 +236,8 @@ final class SizeChange {
 
   /** Frees the pages that a range touches, as far as they lie beyond the size. */
   void free(long offset, long rangeEnd) {
-    long from = Math.max(offset / PAGE_BYTES * PAGE_BYTES, size());
-    long end = (rangeEnd + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+    long from = Math.max(offset / KernelPage.BYTES * KernelPage.BYTES, size());
+    long end = (rangeEnd + KernelPage.BYTES - 1) / KernelPage.BYTES * KernelPage.BYTES;
     for (int each = 0; each < parts.count() && fences.allTakeTurns(); each++) {
       int part = each;
       if (parts.overlaps(part, from, end)) {

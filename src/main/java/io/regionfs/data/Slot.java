@@ -1,5 +1,6 @@
 package io.regionfs.data;
 
+import io.regionfs.model.Block;
 import io.regionfs.model.ChangeTimes;
 import java.time.Instant;
 
@@ -64,7 +65,7 @@ public final class Slot {
   private static final long SIZE_MASK = (1L << SIZE_BITS) - 1;
   private static final long DIRECT = 1L << SIZE_BITS;
   private static final int EPOCH_SHIFT = SIZE_BITS + 1;
-  private static final int BLOCK_BITS = 12;
+  private static final int BLOCK_BITS = Integer.numberOfTrailingZeros(Block.BYTES);
   private static final int COUNT_SHIFT = 1 + SIZE_BITS - BLOCK_BITS;
   private static final long FIRST_MASK = (1L << COUNT_SHIFT) - 1;
 

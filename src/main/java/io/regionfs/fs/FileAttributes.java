@@ -8,6 +8,7 @@ import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.AttributeChange.TimeChange;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Block;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
@@ -33,7 +34,6 @@ import org.slf4j.LoggerFactory;
 final class FileAttributes {
   private static final Logger LOG = LoggerFactory.getLogger(FileAttributes.class);
 
-  private static final int PAGE_BYTES = 4096;
   private static final AttributeChange NOTHING = AttributeChange.of(Kill.NOTHING);
 
   private final Environment environment;
@@ -73,7 +73,7 @@ final class FileAttributes {
     return committed.with(
         new RegionStat(
             Math.max(1, committed.size()),
-            Math.max(PAGE_BYTES, committed.allocatedBytes()),
+            Math.max(Block.BYTES, committed.allocatedBytes()),
             committed.mtime(),
             committed.ctime()));
   }

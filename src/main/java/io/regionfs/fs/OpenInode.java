@@ -11,6 +11,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Metadata.Closing;
 import io.regionfs.meta.Metadata.Removal;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Block;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -32,7 +33,6 @@ import org.jspecify.annotations.Nullable;
  * waits for a last close that is in progress. Reads and writes take no lock.
  */
 final class OpenInode {
-  private static final int PAGE_BYTES = 4096;
 
   private final InodeId id;
   private final Metadata metadata;
@@ -430,7 +430,7 @@ final class OpenInode {
       return 0;
     }
     long spare = file.allocatedBytes() - file.size();
-    return spare >= 0 && spare < PAGE_BYTES ? file.size() : 0;
+    return spare >= 0 && spare < Block.BYTES ? file.size() : 0;
   }
 
   /** Whether the file is sealed at its last close, as far as this node knows. Needs no lock. */

@@ -17,6 +17,7 @@ import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.AttributeChange.TimeChange;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Block;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
@@ -27,7 +28,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Handles requests about one inode, open or not, and about the filesystem as a whole. */
 final class InodeHandlers {
-  private static final int BLOCK_BYTES = 4096;
   private static final int PERMISSION_BITS = 07777;
 
   /** Nanoseconds have 30 bits; anything else is not from the kernel. */
@@ -225,18 +225,18 @@ final class InodeHandlers {
    */
   void statfs(Request in, Reply out) {
     FileSystem.StatFs stat = fileSystem.statFs(in.node());
-    long freeBlocks = stat.freeBytes() / BLOCK_BYTES;
+    long freeBlocks = stat.freeBytes() / Block.BYTES;
     long freeFiles =
         stat.maxInodes() == 0 ? freeBlocks : Math.max(0, stat.maxInodes() - stat.inodes());
     out.clear(StatFs.END);
-    out.int64(StatFs.BLOCKS, stat.capacityBytes() / BLOCK_BYTES);
+    out.int64(StatFs.BLOCKS, stat.capacityBytes() / Block.BYTES);
     out.int64(StatFs.FREE_BLOCKS, freeBlocks);
-    out.int64(StatFs.AVAILABLE_BLOCKS, stat.availableBytes() / BLOCK_BYTES);
+    out.int64(StatFs.AVAILABLE_BLOCKS, stat.availableBytes() / Block.BYTES);
     out.int64(StatFs.FILES, stat.inodes() + freeFiles);
     out.int64(StatFs.FREE_FILES, freeFiles);
-    out.int32(StatFs.BLOCK_SIZE, BLOCK_BYTES);
+    out.int32(StatFs.BLOCK_SIZE, Block.BYTES);
     out.int32(StatFs.NAME_MAX, Name.MAX_BYTES);
-    out.int32(StatFs.FRAGMENT_SIZE, BLOCK_BYTES);
+    out.int32(StatFs.FRAGMENT_SIZE, Block.BYTES);
     out.send(StatFs.END);
   }
 }

@@ -1,6 +1,7 @@
 package io.regionfs.nio;
 
 import io.regionfs.fs.FileSystem.StatFs;
+import io.regionfs.model.Block;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.attribute.BasicFileAttributeView;
@@ -14,7 +15,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The memory of a cluster, or what the quotas allow that a path is under. */
 final class ClusterFileStore extends FileStore {
-  private static final int BLOCK_BYTES = 4096;
   private static final Set<Class<? extends FileAttributeView>> VIEWS =
       Set.of(
           BasicFileAttributeView.class,
@@ -64,7 +64,7 @@ final class ClusterFileStore extends FileStore {
 
   @Override
   public long getBlockSize() {
-    return BLOCK_BYTES;
+    return Block.BYTES;
   }
 
   @Override

@@ -30,7 +30,7 @@ public final class Architecture {
    * holes and the twins of mappings in pages, and must agree on their size.
    */
   public static String refusal() {
-    return refusal(NAME, Memory.pageBytes());
+    return refusal(NAME, KernelPage.BYTES);
   }
 
   static String refusal(String name, int pageBytes) {

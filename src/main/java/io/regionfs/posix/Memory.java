@@ -45,7 +45,7 @@ public final class Memory {
   }
 
   /** The size of the kernel's memory pages. */
-  public static int pageBytes() {
+  static int pageBytes() {
     return UNSAFE.pageSize();
   }
 

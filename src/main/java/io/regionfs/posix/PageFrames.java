@@ -32,7 +32,7 @@ public final class PageFrames implements AutoCloseable {
    * @param address at the start of a page
    */
   public synchronized long fingerprint(long address, long bytes) {
-    int pageBytes = Memory.pageBytes();
+    int pageBytes = KernelPage.BYTES;
     long end = address + bytes;
     long sum = 1;
     for (long at = address; at < end; at += (long) PAGES_PER_CALL * pageBytes) {
@@ -51,7 +51,7 @@ public final class PageFrames implements AutoCloseable {
   }
 
   private boolean exist(long address, int pages) {
-    if (C.syscall(SYS_MINCORE, address, (long) pages * Memory.pageBytes(), scratch, 0, 0, 0) != 0) {
+    if (C.syscall(SYS_MINCORE, address, (long) pages * KernelPage.BYTES, scratch, 0, 0, 0) != 0) {
       return false;
     }
     for (int i = 0; i < pages; i++) {
@@ -64,7 +64,7 @@ public final class PageFrames implements AutoCloseable {
 
   private long frames(long address, int pages) {
     long bytes = (long) pages * Long.BYTES;
-    if (C.pread(pagemap, scratch, bytes, address / Memory.pageBytes() * Long.BYTES) != bytes) {
+    if (C.pread(pagemap, scratch, bytes, address / KernelPage.BYTES * Long.BYTES) != bytes) {
       return 1;
     }
     long sum = 1;

@@ -5,7 +5,6 @@ package io.regionfs.posix;
  * 5.14 does nothing, and a bad range is left to whoever uses it. Source: madvise(2).
  */
 public final class PageTables {
-  private static final long PAGE_BYTES = Memory.pageBytes();
 
   private PageTables() {}
 
@@ -25,7 +24,7 @@ public final class PageTables {
   }
 
   private static void populate(long address, long bytes, int advice) {
-    long start = address & -PAGE_BYTES;
+    long start = address & -KernelPage.BYTES;
     int unused = LibC.INSTANCE.madvise(start, address + bytes - start, advice);
   }
 }

@@ -1,6 +1,7 @@
 package io.regionfs.restart;
 
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
@@ -21,14 +22,13 @@ import java.nio.file.Path;
  * </pre>
  */
 public final class TwinFile implements AutoCloseable {
-  public static final int PAGE_BYTES = 4096;
-  public static final int CHUNK_PAGES = 512;
+  public static final int CHUNK_PAGES = (2 << 20) / KernelPage.BYTES;
 
   /** A multiple of every page size. */
-  public static final long LABELS_BYTES = 64 << 10;
+  public static final long LABELS_BYTES = KernelPage.MOST_BYTES;
 
   private static final int LABEL_BYTES = 32;
-  private static final long PAGES_BYTES = (long) CHUNK_PAGES * PAGE_BYTES;
+  private static final long PAGES_BYTES = (long) CHUNK_PAGES * KernelPage.BYTES;
   private static final long CHUNK_BYTES = LABELS_BYTES + PAGES_BYTES;
   private static final String CURRENT = "twins";
 
@@ -91,7 +91,7 @@ public final class TwinFile implements AutoCloseable {
     for (int i = 0; i < CHUNK_PAGES; i++) {
       int label = i * LABEL_BYTES;
       if (chunk.getLong(label) != 0) {
-        long bytes = Memory.addressOf(chunk) + LABELS_BYTES + (long) i * PAGE_BYTES;
+        long bytes = Memory.addressOf(chunk) + LABELS_BYTES + (long) i * KernelPage.BYTES;
         reader.twin(
             new InodeId(chunk.getLong(label)),
             chunk.getLong(label + 8),

@@ -3,6 +3,7 @@ package io.regionfs.store;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.store.Exposure.Shape;
 import io.regionfs.store.KeyLedger.Term;
 import io.regionfs.verbs.Access;
@@ -217,14 +218,14 @@ final class KeyGrant {
   /** Adds other ranges of the chunk, first those behind. Only whole pages can be gathered. */
   private void gather(List<Exposure> keys, long position, ExtentSet chosen) {
     long first = chosen.nextMember(0);
-    if ((first | chosen.end()) % Pages.BYTES != 0) {
+    if ((first | chosen.end()) % KernelPage.BYTES != 0) {
       return;
     }
     long chunkEnd = MappedChunk.endAround(position);
     ExtentSet others = uncovered(keys, chunkEnd - MappedChunk.BYTES, Math.min(limit, chunkEnd));
     ExtentSet.Visitor add =
         (from, to) -> {
-          if ((from | to) % Pages.BYTES == 0
+          if ((from | to) % KernelPage.BYTES == 0
               && chosen.count() < LentRegion.MAX_EXPOSURES
               && chosen.bytes() + to - from <= exposures.maxBytes()) {
             chosen.add(from, to);

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.KnownRound;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.threads.Environment;
@@ -96,7 +97,7 @@ public final class KeyRounds implements AutoCloseable {
       int protection = LibC.PROT_READ | LibC.PROT_WRITE;
       long mapped =
           LibC.INSTANCE.mmap(
-              0, Pages.BYTES, protection, LibC.MAP_SHARED | LibC.MAP_ANONYMOUS, -1, 0);
+              0, KernelPage.BYTES, protection, LibC.MAP_SHARED | LibC.MAP_ANONYMOUS, -1, 0);
       if (mapped == -1) {
         throw new IOException("mmap failed with errno " + LibC.errno());
       }
@@ -111,7 +112,7 @@ public final class KeyRounds implements AutoCloseable {
     registered.values().forEach(RegisteredMemory::close);
     registered.clear();
     if (page != 0) {
-      LibC.INSTANCE.munmap(page, Pages.BYTES);
+      LibC.INSTANCE.munmap(page, KernelPage.BYTES);
       page = 0;
     }
   }

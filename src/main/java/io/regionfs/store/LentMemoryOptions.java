@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.MappingLimit;
 import java.nio.file.Path;
 
@@ -34,7 +35,7 @@ public record LentMemoryOptions(
     if (budgetBytes < 0) {
       throw new IllegalArgumentException("budgetBytes must not be negative: " + budgetBytes);
     }
-    if (pinBudgetBytes < 2 * Pages.BYTES) {
+    if (pinBudgetBytes < 2L * KernelPage.BYTES) {
       throw new IllegalArgumentException(
           "pinBudgetBytes must be at least two pages: " + pinBudgetBytes);
     }

@@ -1,10 +1,10 @@
 package io.regionfs.store;
 
 import io.regionfs.posix.HugePages;
+import io.regionfs.posix.KernelPage;
 
 /** Rounding to the pages in which tmpfs gives memory. */
 public final class Pages {
-  public static final long BYTES = 4096;
 
   /** Of a huge page. */
   public static final long HUGE_BYTES = HugePages.BYTES;
@@ -12,12 +12,14 @@ public final class Pages {
   private Pages() {}
 
   public static long down(long position) {
-    return position & -BYTES;
+    return position & -KernelPage.BYTES;
   }
 
   /** The next page boundary at or after a position; Long.MAX_VALUE rounds down. */
   public static long up(long position) {
-    return position > Long.MAX_VALUE - BYTES ? down(position) : down(position + BYTES - 1);
+    return position > Long.MAX_VALUE - KernelPage.BYTES
+        ? down(position)
+        : down(position + KernelPage.BYTES - 1);
   }
 
   /**

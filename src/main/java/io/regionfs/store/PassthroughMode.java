@@ -2,6 +2,7 @@ package io.regionfs.store;
 
 import io.regionfs.data.Slot;
 import io.regionfs.model.FallocateMode;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import io.regionfs.threads.Environment;
 import java.time.Instant;
@@ -343,7 +344,7 @@ final class PassthroughMode {
       file.cut(size);
       forget(Pages.up(size), Long.MAX_VALUE);
     } else if (size > old) {
-      memory.requireRoom(Pages.BYTES);
+      memory.requireRoom(KernelPage.BYTES);
       file.extend(size);
     }
     changed();

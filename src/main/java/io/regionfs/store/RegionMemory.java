@@ -3,6 +3,7 @@ package io.regionfs.store;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.util.ArrayList;
@@ -403,7 +404,7 @@ final class RegionMemory {
     long address = piece.addressOf(from);
     if (LibC.INSTANCE.madvise(address, to - from, LibC.MADV_POPULATE_WRITE) != 0) {
       // Kernels before 5.14 do not know MADV_POPULATE_WRITE.
-      for (long at = address; at < address + to - from; at += Pages.BYTES) {
+      for (long at = address; at < address + to - from; at += KernelPage.BYTES) {
         Memory.putByte(at, (byte) 0);
       }
     }

@@ -8,7 +8,7 @@ class PageFramesTest {
   private static final LibC C = LibC.INSTANCE;
   private static final int MADV_DONTNEED = 4;
   private static final int MADV_REMOVE = 9;
-  private static final long PAGE = Memory.pageBytes();
+  private static final long PAGE = KernelPage.BYTES;
 
   /** More than one call examines. */
   private static final long BYTES = 4100 * PAGE;

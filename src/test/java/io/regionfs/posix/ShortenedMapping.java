@@ -9,7 +9,7 @@ import java.nio.file.StandardOpenOption;
 
 /** A mapping whose pages are missing, except the first: its file has become shorter. */
 public final class ShortenedMapping implements AutoCloseable {
-  public static final int PAGE = Memory.pageBytes();
+  public static final int PAGE = KernelPage.BYTES;
   public static final int BYTES = 16 * PAGE;
 
   private final MappedByteBuffer buffer;

@@ -7,6 +7,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.meta.AllowanceService;
+import io.regionfs.model.Block;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -29,7 +30,7 @@ import org.junit.jupiter.api.Test;
 
 /** A home never uses more memory for limited files than the service has allowed. */
 class AllowancesTest {
-  private static final int PAGE = (int) Pages.BYTES;
+  private static final int PAGE = Block.BYTES;
   private static final InodeId FREE = new InodeId(100);
 
   private final Service service = new Service();

@@ -7,6 +7,7 @@ import io.regionfs.data.DirectRegions;
 import io.regionfs.data.RegionConcurrencyContract;
 import io.regionfs.data.Regions;
 import io.regionfs.model.NodeId;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -47,7 +48,7 @@ class DirectRegionTest extends RegionConcurrencyContract {
 
   @Override
   protected long bytesOfHoleAtEnd() {
-    return Pages.BYTES;
+    return KernelPage.BYTES;
   }
 
   @AfterEach

@@ -9,6 +9,7 @@ import io.regionfs.data.Region;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.OwnTmpfs;
@@ -140,7 +141,7 @@ class HugePageMakerTest {
     assertThat(hugeBytes()).isZero();
     rounds();
     assertThat(hugeBytes()).isEqualTo(HUGE);
-    assertThat(used()).isEqualTo(data.length + Pages.BYTES);
+    assertThat(used()).isEqualTo(data.length + KernelPage.BYTES);
     assertThat(memory.status().allocatedBytes()).isEqualTo(used());
     assertThat(Arrays.copyOfRange(read(2 * HUGE), HUGE / 2, 2 * HUGE)).isEqualTo(data);
   }
@@ -149,7 +150,7 @@ class HugePageMakerTest {
   void whatIsReservedAtOnceIsHugeFromTheStart() throws Exception {
     BackingFiles own = new BackingFiles(files, true);
     ExtentSet ranges = new ExtentSet();
-    ranges.add(HUGE / 2, 3L * HUGE + Pages.BYTES);
+    ranges.add(HUGE / 2, 3L * HUGE + KernelPage.BYTES);
     own.setLength(INODE, 4L * HUGE);
     own.reserve(INODE, ranges);
     assertThat(used()).isEqualTo(ranges.bytes());
@@ -199,11 +200,11 @@ class HugePageMakerTest {
   void memoryOfAHoleInAHugePageIsGivenBack() throws Exception {
     write(0, LentMemoryFixture.pattern(HUGE, 5));
     rounds();
-    region.allocate(FallocateMode.PUNCH_HOLE, 3 * Pages.BYTES, 2 * Pages.BYTES);
-    assertThat(used()).isEqualTo(HUGE - 2 * Pages.BYTES);
+    region.allocate(FallocateMode.PUNCH_HOLE, 3L * KernelPage.BYTES, 2L * KernelPage.BYTES);
+    assertThat(used()).isEqualTo(HUGE - 2L * KernelPage.BYTES);
     assertThat(memory.status().allocatedBytes()).isEqualTo(used());
-    region.truncate(Pages.BYTES + 5);
-    assertThat(used()).isEqualTo(2 * Pages.BYTES);
+    region.truncate(KernelPage.BYTES + 5);
+    assertThat(used()).isEqualTo(2L * KernelPage.BYTES);
     assertThat(memory.status().allocatedBytes()).isEqualTo(used());
   }
 
@@ -219,7 +220,7 @@ class HugePageMakerTest {
       kernel.write(1);
       rounds();
       assertThat(hugeBytes()).isEqualTo(HUGE);
-      assertThat(used()).isEqualTo(HUGE + Pages.BYTES);
+      assertThat(used()).isEqualTo(HUGE + KernelPage.BYTES);
       assertThat(read(HUGE)).isEqualTo(data);
     }
     assertThat(memory.status().allocatedBytes()).isEqualTo(used());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.data.AnonymousBuffer;
 import io.regionfs.data.Region;
+import io.regionfs.model.Block;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
@@ -104,7 +105,7 @@ class LentMemoryRaceTest {
 
   /** A process may be killed at any of these moments, and the next one must find no loss. */
   @ParameterizedTest
-  @ValueSource(longs = {0, Pages.BYTES})
+  @ValueSource(longs = {0, Block.BYTES})
   void aSlotWithMemoryAlwaysHasItsFile(long firstOffset) throws Exception {
     try (LentMemoryFixture host = new LentMemoryFixture(16 << 20)) {
       AtomicReference<RegionSlot> latest = new AtomicReference<>();

@@ -1,5 +1,6 @@
 package io.regionfs.daemon.state;
 
+import io.regionfs.posix.KernelPage;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.MemoryLock;
@@ -18,8 +19,6 @@ import org.jspecify.annotations.Nullable;
 record PinBudget(long bytes, int registrations) {
   /** At least so much, so that pieces of a useful size fit even if the node lends little. */
   private static final long LEAST_BYTES = 64L << 20;
-
-  private static final int PAGE_BYTES = 4096;
 
   /**
    * Readers, writers and read-only hosts have keys of their own, and replaced keys stay a while.
@@ -50,6 +49,7 @@ record PinBudget(long bytes, int registrations) {
     long registrations =
         Math.min(LentMemoryOptions.DEFAULT_MAX_EXPOSURES, device.registrations() / 2);
     return new PinBudget(
-        Math.max(2 * PAGE_BYTES, Math.min(wanted, lockable)), (int) Math.max(2, registrations));
+        Math.max(2L * KernelPage.BYTES, Math.min(wanted, lockable)),
+        (int) Math.max(2, registrations));
   }
 }

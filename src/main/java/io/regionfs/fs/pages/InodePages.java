@@ -10,6 +10,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import java.time.Duration;
 import java.util.BitSet;
@@ -38,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * memory.
  */
 public final class InodePages {
-  private static final int PAGE = TwinMemory.PAGE_BYTES;
+  private static final int PAGE = KernelPage.BYTES;
   private static final int MOST_RUNS_OF_PAGE = PAGE / 2 + 1;
   private static final Duration PATIENCE = Duration.ofSeconds(1);
   private static final ThreadLocal<PageRuns> RUNS =

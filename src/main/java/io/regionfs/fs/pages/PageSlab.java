@@ -1,6 +1,7 @@
 package io.regionfs.fs.pages;
 
 import io.regionfs.posix.HugePages;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.TwinFile;
 import java.io.IOException;
@@ -16,10 +17,9 @@ import org.jspecify.annotations.Nullable;
  * them then costs a page fault when it is used again.
  */
 public final class PageSlab implements AutoCloseable {
-  static final int PAGE_BYTES = 4096;
 
   private static final LibC C = LibC.INSTANCE;
-  private static final int CHUNK_PAGES = (int) (HugePages.BYTES / PAGE_BYTES);
+  private static final int CHUNK_PAGES = (int) (HugePages.BYTES / KernelPage.BYTES);
   private static final int MADV_DONTNEED = 4;
   private static final int MADV_HUGEPAGE = 14;
 
@@ -103,7 +103,7 @@ public final class PageSlab implements AutoCloseable {
         }
       }
     }
-    return base + (long) page * PAGE_BYTES;
+    return base + (long) page * KernelPage.BYTES;
   }
 
   private long labelsOf(int chunk) {
@@ -119,7 +119,7 @@ public final class PageSlab implements AutoCloseable {
    * has taken.
    */
   void label(long address, long inode, long number, int zeroedFrom) {
-    int page = (int) ((address - base) / PAGE_BYTES);
+    int page = (int) ((address - base) / KernelPage.BYTES);
     TwinFile.label(labelsOf(page / CHUNK_PAGES), page % CHUNK_PAGES, inode, number, zeroedFrom);
   }
 
@@ -134,7 +134,7 @@ public final class PageSlab implements AutoCloseable {
 
   void give(long address) {
     label(address, 0, 0, 0);
-    int page = (int) ((address - base) / PAGE_BYTES);
+    int page = (int) ((address - base) / KernelPage.BYTES);
     free.set(page);
     freeFrom = Math.min(freeFrom, page);
     int chunk = page / CHUNK_PAGES;

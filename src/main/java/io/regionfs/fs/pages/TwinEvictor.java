@@ -1,6 +1,7 @@
 package io.regionfs.fs.pages;
 
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.MemoryWatch;
 import io.regionfs.restart.TwinFile;
 import io.regionfs.threads.Environment;
@@ -69,8 +70,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     /** Begins below the least room, so that a limit from a shortage is raised again. */
     @Override
     public long droppableBytes() {
-      return Math.max(
-          0, memory.heldBytes() - (long) TwinMemory.LEAST_PAGES * TwinMemory.PAGE_BYTES / 2);
+      return Math.max(0, memory.heldBytes() - (long) TwinMemory.LEAST_PAGES * KernelPage.BYTES / 2);
     }
 
     @Override

@@ -1,6 +1,7 @@
 package io.regionfs.fs.pages;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.restart.TwinFile;
 import java.io.IOException;
 import java.util.Objects;
@@ -9,13 +10,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Memory for twins, up to a fixed number of pages. For any thread. */
 public final class TwinMemory implements AutoCloseable {
-  static final int PAGE_BYTES = PageSlab.PAGE_BYTES;
 
   /** For reads that can wait no longer. Only its addresses are reserved. */
-  private static final int OVERDRAFT_PAGES = (1 << 30) / PAGE_BYTES;
+  private static final int OVERDRAFT_PAGES = (1 << 30) / KernelPage.BYTES;
 
   /** So much is kept however short the host is of memory. */
-  static final int LEAST_PAGES = (64 << 20) / PAGE_BYTES;
+  static final int LEAST_PAGES = (64 << 20) / KernelPage.BYTES;
 
   private final int mostPages;
 
@@ -39,12 +39,12 @@ public final class TwinMemory implements AutoCloseable {
   private CompletableFuture<Void> free = CompletableFuture.completedFuture(null);
 
   TwinMemory(long bytes) {
-    mostPages = (int) Math.min(bytes / PAGE_BYTES, Integer.MAX_VALUE / 2);
+    mostPages = (int) Math.min(bytes / KernelPage.BYTES, Integer.MAX_VALUE / 2);
     room = mostPages;
   }
 
   synchronized void limitTo(long bytes) {
-    room = (int) Math.min(mostPages, Math.max(LEAST_PAGES, bytes / PAGE_BYTES));
+    room = (int) Math.min(mostPages, Math.max(LEAST_PAGES, bytes / KernelPage.BYTES));
     if (usedPages < room) {
       free.complete(null);
     }
@@ -134,7 +134,7 @@ public final class TwinMemory implements AutoCloseable {
   }
 
   private synchronized boolean hasExcess() {
-    return hasSpare() && room < mostPages && heldBytes() > (long) room * PAGE_BYTES;
+    return hasSpare() && room < mostPages && heldBytes() > (long) room * KernelPage.BYTES;
   }
 
   /** Whether {@link #trim} may find memory to give back. */

@@ -1,5 +1,6 @@
 package io.regionfs.fs.pages;
 
+import io.regionfs.posix.KernelPage;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * are in the order in which the kernel got their pages. Not for several threads.
  */
 public final class Twins {
-  private static final int PAGE = PageSlab.PAGE_BYTES;
+  private static final int PAGE = KernelPage.BYTES;
   static final int BLOCK_PAGES = 16;
   private static final long NO_BLOCK = -1;
 
@@ -32,7 +33,7 @@ public final class Twins {
     final long[] givenAt = new long[BLOCK_PAGES];
 
     /** For each page, from which byte on the kernel may have zeroed it. */
-    final short[] zeroedFrom = new short[BLOCK_PAGES];
+    final int[] zeroedFrom = new int[BLOCK_PAGES];
 
     int count;
   }
@@ -95,7 +96,7 @@ public final class Twins {
 
   private void markZeroed(Block block, long page, int from) {
     int at = inBlock(page);
-    block.zeroedFrom[at] = (short) from;
+    block.zeroedFrom[at] = from;
     if (block.addresses[at] != 0) {
       labels.label(block.addresses[at], page, from);
     }

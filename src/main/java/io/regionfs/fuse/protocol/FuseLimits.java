@@ -1,11 +1,11 @@
 package io.regionfs.fuse.protocol;
 
+import io.regionfs.posix.KernelPage;
+
 /** Sizes agreed with the kernel at INIT. */
 public final class FuseLimits {
   /** The most bytes of one READ or WRITE. */
   public static final int MAX_TRANSFER_BYTES = 1 << 20;
-
-  private static final int PAGE_BYTES = 4096;
 
   /** Most pieces of one writev(2): IOV_MAX. */
   private static final int MAX_PIECES = 1024;
@@ -14,17 +14,18 @@ public final class FuseLimits {
    * The most pages in which the bytes of one request can lie: each piece may begin and end within a
    * page.
    */
-  public static final int MAX_TRANSFER_PAGES = MAX_TRANSFER_BYTES / PAGE_BYTES + 2 * MAX_PIECES;
+  public static final int MAX_TRANSFER_PAGES =
+      MAX_TRANSFER_BYTES / KernelPage.BYTES + 2 * MAX_PIECES;
 
   /** A whole WRITE request with its headers. */
-  public static final int BUFFER_BYTES = MAX_TRANSFER_BYTES + PAGE_BYTES;
+  public static final int BUFFER_BYTES = MAX_TRANSFER_BYTES + KernelPage.BYTES;
 
   /**
    * The limit over io_uring, which is lower. The kernel wants a buffer that could hold all these
    * pages in full, for each request that can be in progress at a time. This is enough for one piece
    * of any alignment.
    */
-  public static final int MAX_RING_PAGES = BUFFER_BYTES / PAGE_BYTES;
+  public static final int MAX_RING_PAGES = BUFFER_BYTES / KernelPage.BYTES;
 
   /**
    * The preferred I/O size that stat(2) reports. If it is larger, the standard I/O of some

@@ -5,6 +5,7 @@ import io.regionfs.meta.Messages;
 import io.regionfs.meta.Relatime;
 import io.regionfs.meta.Revision;
 import io.regionfs.model.AttributeChange.Kill;
+import io.regionfs.model.Block;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Attributes;
@@ -25,7 +26,6 @@ class Inode {
   /** The extended attribute with the capabilities(7) that a program gets from its file. */
   static final ByteString CAPABILITY = ByteString.copyFromUtf8("security.capability");
 
-  private static final int PAGE_BYTES = 4096;
   private static final int MODE_BITS = 07777;
   private static final int TYPE_SHIFT = 12;
   private static final int TYPE_BITS = 3;
@@ -268,7 +268,7 @@ class Inode {
             .setSize(shownSize())
             .setAllocatedBytes(
                 hasOrigin
-                    ? (size + PAGE_BYTES - 1) & -PAGE_BYTES
+                    ? (size + Block.BYTES - 1) & -Block.BYTES
                     : allocatedBytes) // or tar would see only holes
             .setAtime(Messages.time(atime))
             .setMtime(Messages.time(mtime))

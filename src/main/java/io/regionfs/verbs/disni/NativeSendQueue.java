@@ -16,6 +16,7 @@ import static io.regionfs.verbs.disni.NativeVerbs.REQUEST_REMOTE_KEY;
 import static io.regionfs.verbs.disni.NativeVerbs.REQUEST_SWAP;
 
 import com.ibm.disni.verbs.IbvSendWR;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
 
@@ -31,7 +32,6 @@ import java.io.IOException;
 final class NativeSendQueue implements SendQueue {
   private static final int STRIDE = REQUEST_BYTES + PIECE_BYTES;
   private static final int SHORT_BYTES = 32;
-  private static final int PAGE_BYTES = 4096;
 
   private final long queuePair;
   private final boolean splitsShort;
@@ -83,7 +83,7 @@ final class NativeSendQueue implements SendQueue {
         batch.opcode[i] == IbvSendWR.IBV_WR_RDMA_READ
             ? batch.remoteAddress[i]
             : batch.localAddress[i];
-    return Math.min(batch.length[i], PAGE_BYTES - (int) (source & (PAGE_BYTES - 1)));
+    return Math.min(batch.length[i], KernelPage.BYTES - (int) (source & (KernelPage.BYTES - 1)));
   }
 
   private void put(int index, DisniBatch batch, int i, int from, int length, int flags, long id) {

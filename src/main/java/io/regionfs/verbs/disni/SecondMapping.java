@@ -1,6 +1,7 @@
 package io.regionfs.verbs.disni;
 
 import io.regionfs.posix.Architecture;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
@@ -17,7 +18,6 @@ import org.jspecify.annotations.Nullable;
  */
 record SecondMapping(long address, long start, long mappedBytes) implements AutoCloseable {
   private static final LibC C = LibC.INSTANCE;
-  private static final long PAGE_BYTES = 4096;
   private static final int ATTEMPTS = 64;
   private static final int MAP_FIXED_NOREPLACE = 0x100000;
   private static final int SYS_MREMAP = Architecture.choose(25, 216);
@@ -31,8 +31,8 @@ record SecondMapping(long address, long start, long mappedBytes) implements Auto
 
   private static DeviceAddresses addresses() {
     long end = 80L << 40;
-    if (reserve(end - PAGE_BYTES, PAGE_BYTES)) {
-      C.munmap(end - PAGE_BYTES, PAGE_BYTES);
+    if (reserve(end - KernelPage.BYTES, KernelPage.BYTES)) {
+      C.munmap(end - KernelPage.BYTES, KernelPage.BYTES);
       return new DeviceAddresses(16L << 40, end);
     }
     // Processes of User Mode Linux have an address space of 512 GiB.
@@ -41,8 +41,8 @@ record SecondMapping(long address, long start, long mappedBytes) implements Auto
 
   /** Returns null if the memory is a private mapping, or no address range is free. */
   static @Nullable SecondMapping of(long address, long length) {
-    long offset = address & (PAGE_BYTES - 1);
-    long bytes = (offset + length + PAGE_BYTES - 1) & -PAGE_BYTES;
+    long offset = address & (KernelPage.BYTES - 1);
+    long bytes = (offset + length + KernelPage.BYTES - 1) & -KernelPage.BYTES;
     for (int i = 0; i < ATTEMPTS; i++) {
       long start = ADDRESSES.take(address - offset, bytes);
       if (reserve(start, bytes)) {

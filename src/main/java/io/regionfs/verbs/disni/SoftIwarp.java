@@ -1,6 +1,7 @@
 package io.regionfs.verbs.disni;
 
 import com.ibm.disni.verbs.IbvContext;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.verbs.DeviceLimits;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -14,8 +15,7 @@ import org.jspecify.annotations.Nullable;
 final class SoftIwarp {
   private static final String DEVICE_PREFIX = "siw";
   private static final int BYTES_PER_COMPLETION = 32;
-  private static final int PAGES = 145;
-  private static final int PAGE_BYTES = 4096;
+  private static final int MISTAKEN_OFFSET = 0x90000;
 
   private SoftIwarp() {}
 
@@ -23,7 +23,7 @@ final class SoftIwarp {
   static @Nullable CompletionQueue obstacle(IbvContext context, DeviceLimits limits)
       throws IOException {
     return limits.device().startsWith(DEVICE_PREFIX)
-        ? CompletionQueue.open(context, PAGES * PAGE_BYTES / BYTES_PER_COMPLETION)
+        ? CompletionQueue.open(context, (MISTAKEN_OFFSET + KernelPage.BYTES) / BYTES_PER_COMPLETION)
         : null;
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.verbs.lanes;
 
+import io.regionfs.model.Block;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Batch;
@@ -21,7 +22,6 @@ import java.util.concurrent.CompletionException;
  * it uses the next one.
  */
 public final class LanedConnection implements Connection {
-  private static final int PAGE_BYTES = 4096;
 
   private final LaneSet lanes;
   private final Environment environment;
@@ -132,7 +132,7 @@ public final class LanedConnection implements Connection {
     for (int i = 1; i <= count; i++) {
       int to = (int) ((long) operation.length * i / count);
       if (i < count) {
-        to -= Math.floorMod(operation.remoteAddress + to, Math.min(PAGE_BYTES, leastSliceBytes));
+        to -= Math.floorMod(operation.remoteAddress + to, Math.min(Block.BYTES, leastSliceBytes));
       }
       Lane lane = batch.lanes.get(i - 1);
       batch.on(lane).clear();

@@ -4,6 +4,7 @@ import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.SVCDeregMr;
 import com.ibm.disni.verbs.SVCRegMr;
 import io.regionfs.posix.Architecture;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
@@ -12,7 +13,6 @@ import org.jspecify.annotations.Nullable;
 /** Registers memory. All of it must be mapped, and the access flags must be valid. */
 final class SoftRegistration extends SVCRegMr {
   private static final int SYS_MINCORE = Architecture.choose(27, 232);
-  private static final int PAGE_BYTES = 4096;
   private static final int PAGES_AT_A_TIME = 4096;
   private static final int KNOWN_ACCESS =
       IbvMr.IBV_ACCESS_LOCAL_WRITE
@@ -59,7 +59,7 @@ final class SoftRegistration extends SVCRegMr {
     if (length <= 0 || address <= 0 || address + length < 0) {
       throw new IOException("cannot register " + length + " bytes at " + address);
     }
-    if (((address ^ deviceAddress) & (PAGE_BYTES - 1)) != 0 || deviceAddress + length < 0) {
+    if (((address ^ deviceAddress) & (KernelPage.BYTES - 1)) != 0 || deviceAddress + length < 0) {
       throw new IOException("the device cannot know this memory at " + deviceAddress);
     }
     if ((access & ~KNOWN_ACCESS) != 0) {
@@ -81,12 +81,12 @@ final class SoftRegistration extends SVCRegMr {
   }
 
   private void requireMapped() throws IOException {
-    long first = address & -PAGE_BYTES;
+    long first = address & -KernelPage.BYTES;
     long end = address + length;
     long residence = Memory.allocate(PAGES_AT_A_TIME);
     try {
-      for (long at = first; at < end; at += (long) PAGES_AT_A_TIME * PAGE_BYTES) {
-        long bytes = Math.min(end - at, (long) PAGES_AT_A_TIME * PAGE_BYTES);
+      for (long at = first; at < end; at += (long) PAGES_AT_A_TIME * KernelPage.BYTES) {
+        long bytes = Math.min(end - at, (long) PAGES_AT_A_TIME * KernelPage.BYTES);
         if (LibC.INSTANCE.syscall(SYS_MINCORE, at, bytes, residence, 0, 0, 0) != 0) {
           throw new IOException("memory is not mapped: " + length + " bytes at " + address);
         }

@@ -3,6 +3,7 @@ package io.regionfs.fs.pages;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.HugePages;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import io.regionfs.testing.Seeds;
 import java.util.Arrays;
@@ -13,9 +14,9 @@ import org.junit.jupiter.api.Test;
 
 public class TwinMemoryTest {
 
-  private static final int CHUNK_PAGES = (int) (HugePages.BYTES / TwinMemory.PAGE_BYTES);
+  private static final int CHUNK_PAGES = (int) (HugePages.BYTES / KernelPage.BYTES);
 
-  private final TwinMemory memory = new TwinMemory(4L * TwinMemory.PAGE_BYTES);
+  private final TwinMemory memory = new TwinMemory(4L * KernelPage.BYTES);
 
   @AfterEach
   void close() {
@@ -87,10 +88,10 @@ public class TwinMemoryTest {
         long page = pages[at];
         if (page == 0) {
           pages[at] = take(some, 1)[0];
-          Memory.fill(pages[at], TwinMemory.PAGE_BYTES, (byte) at);
+          Memory.fill(pages[at], KernelPage.BYTES, (byte) at);
         } else {
           assertThat(Memory.getByte(page)).as("seed %d", seed).isEqualTo((byte) at);
-          assertThat(Memory.getByte(page + TwinMemory.PAGE_BYTES - 1)).isEqualTo((byte) at);
+          assertThat(Memory.getByte(page + KernelPage.BYTES - 1)).isEqualTo((byte) at);
           some.give(new long[] {page});
           pages[at] = 0;
         }
@@ -119,7 +120,7 @@ public class TwinMemoryTest {
       assertThat(some.heldBytes()).as("two chunks were needed").isEqualTo(2 * HugePages.BYTES);
       some.trim();
       assertThat(some.heldBytes()).isZero();
-      Memory.fill(take(some, 1)[0], TwinMemory.PAGE_BYTES, (byte) 1);
+      Memory.fill(take(some, 1)[0], KernelPage.BYTES, (byte) 1);
       assertThat(some.heldBytes()).isEqualTo(HugePages.BYTES);
     }
   }
@@ -128,7 +129,7 @@ public class TwinMemoryTest {
   void whatIsUsedOutlivesTheClosing() {
     long[] page = take(memory, 1);
     memory.close();
-    Memory.fill(page[0], TwinMemory.PAGE_BYTES, (byte) 1);
+    Memory.fill(page[0], KernelPage.BYTES, (byte) 1);
     assertThat(memory.heldBytes()).isEqualTo(HugePages.BYTES);
     memory.give(page);
     assertThat(memory.heldBytes()).isZero();

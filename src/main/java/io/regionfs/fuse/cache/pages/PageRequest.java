@@ -1,6 +1,6 @@
 package io.regionfs.fuse.cache.pages;
 
-import io.regionfs.posix.Memory;
+import io.regionfs.posix.KernelPage;
 
 /**
  * A READ that fills pages of the kernel, or a WRITE that has gone through them.
@@ -8,7 +8,7 @@ import io.regionfs.posix.Memory;
  * @param request its number; the kernel counts them up
  */
 public record PageRequest(long offset, int length, int thread, long request) {
-  static final int PAGE = Memory.pageBytes();
+  static final int PAGE = KernelPage.BYTES;
 
   long end() {
     return offset + length;
