@@ -52,7 +52,15 @@ public enum StoredState {
    * a cache of a bucket. Beside it, target/ has generations 2 and 3 of their rotated checkpoints,
    * as {@code persist --keep 2} has left them.
    */
-  RELEASE_0_6_0("/release-0.6.0/state.tar.gz");
+  RELEASE_0_6_0("/release-0.6.0/state.tar.gz"),
+
+  /**
+   * Of commit 3eb62b24, laid out as the last one. Two hosts have used copies, stripes, a quota,
+   * seals and a cache, and their files have versions. target/ has four generations of checkpoints
+   * beside a growing log: 1 and 3 are recent, 2 was raised to quiet later, and 4 lacks a shard and
+   * is partial.
+   */
+  RELEASE_0_7_0("/release-0.7.0/state.tar.gz");
 
   private final String resource;
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.TimedOut;
+import io.regionfs.testing.cluster.DaemonAssertions;
 import io.regionfs.testing.cluster.FabricUnderTest;
 import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
@@ -216,6 +217,7 @@ class ReplicatedClusterIT extends SharedCluster {
     command.add(Path.of(System.getProperty("java.home"), "bin", "java"));
     command.addAll(List.of("-Xmx64m", "-XX:+UseSerialGC", "-cp", classPath()));
     command.addAll(FabricUnderTest.javaOptions());
+    command.addAll(DaemonAssertions.javaOptions());
     command.addAll(List.of(MetadataProbe.class.getName(), FabricUnderTest.name(), kind, own));
     command.addAll(List.of(replicas));
     return cluster.shell.startWithInput(command.toArray());

@@ -48,6 +48,7 @@ class StoredStateTest {
   private static final long FINGERPRINT_OF_0_4_0 = 0xe18e87e7a52ab0deL;
   private static final long FINGERPRINT_OF_0_5_0 = 0xeed35f1c3d799feL;
   private static final long FINGERPRINT_OF_0_6_0 = 0x7215d42c9805b81fL;
+  private static final long FINGERPRINT_OF_0_7_0 = 0x79bf1e8fd0c822d6L;
 
   private static final long EXPORTED = 35;
   private static final long UNLINKED = 36;
@@ -144,6 +145,13 @@ class StoredStateTest {
               .map(one -> one.getRecord().getOrigin() + " " + one.getRecord().getBucket().getUrl())
               .containsExactly("s3://data/set http://127.0.0.1:9000");
         });
+  }
+
+  @Test
+  void theLogAndTheSnapshotOfTheSeventhReleaseGiveWhatTheyGave() throws Exception {
+    openBoth(
+        StoredState.RELEASE_0_7_0,
+        state -> assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_7_0));
   }
 
   /** Looks at the state of the snapshot, and at that of the log. */
