@@ -52,7 +52,7 @@ public final class MemoryDirectory implements AutoCloseable {
   public static final String OWN_FILES = "bytes";
 
   /** Name of the directory for cached replicas, if the node cannot mount a tmpfs for them. */
-  static final String CACHED = "cached";
+  public static final String CACHED = "cached";
 
   private final Path path;
   private final FileChannel lockFile;
@@ -173,7 +173,7 @@ public final class MemoryDirectory implements AutoCloseable {
     return HELD_JOURNAL.matcher(String.valueOf(entry.getFileName())).matches();
   }
 
-  private static boolean isRegion(Path entry) {
+  public static boolean isRegion(Path entry) {
     return BackingFiles.isRegionName(String.valueOf(entry.getFileName()));
   }
 

@@ -121,12 +121,14 @@ public final class CommandProcess {
     Supplier<List<ProcessHandle>> all = CommandTree.withDescendants(tree::roots);
     Supplier<List<ProcessHandle>> awaited = () -> jobEnd.isCommandOverdue() ? List.of() : all.get();
     List<ProcessHandle> spared = List.of();
-    // At the end of the job, Slurm has signalled all processes of its steps.
-    if (!jobEnd.hasBegun() || !Launcher.isInStep()) {
+    if (!jobEnd.hasBegun()) {
       spared = CommandSteps.warn(all.get(), reporter::say);
       awaitAfterCtrlC(awaited);
-      all.get().stream().filter(Predicate.not(spared::contains)).forEach(ProcessHandle::destroy);
+      terminate(all.get(), spared);
       CommandTree.await(awaited, grace);
+    } else if (!jobEnd.hasSignalledChildren()) {
+      spared = CommandSteps.sruns(all.get()); // Slurm has signalled their tasks
+      terminate(all.get(), spared);
     }
     if (jobEnd.hasBegun()) {
       CommandTree.await(awaited, jobEnd.mountTime());
@@ -144,6 +146,10 @@ public final class CommandProcess {
       CommandTree.await(awaited, CommandTree.GRACE);
     }
     CommandTree.kill(all);
+  }
+
+  private static void terminate(List<ProcessHandle> all, List<ProcessHandle> spared) {
+    all.stream().filter(Predicate.not(spared::contains)).forEach(ProcessHandle::destroy);
   }
 
   /** The command has got the terminal's SIGINT too. A SIGTERM would kill it while it saves. */

@@ -25,7 +25,7 @@ final class CommandSteps {
    */
   static List<ProcessHandle> warn(List<ProcessHandle> processes, Consumer<String> warnings)
       throws InterruptedException {
-    if (processes.stream().noneMatch(process -> CommandTree.nameOf(process).equals("srun"))) {
+    if (sruns(processes).isEmpty()) {
       return List.of();
     }
     Map<Long, List<String>> steps = Slurm.stepsBySrun();
@@ -39,6 +39,13 @@ final class CommandSteps {
       warnings.accept("scancel has not sent SIGTERM to all of the steps " + String.join(", ", ids));
     }
     return withHelpers(sruns, processes);
+  }
+
+  /** Each srun among these processes, and the processes that it needs. */
+  static List<ProcessHandle> sruns(List<ProcessHandle> processes) {
+    return withHelpers(
+        processes.stream().filter(process -> CommandTree.nameOf(process).equals("srun")).toList(),
+        processes);
   }
 
   /** Adds their children, and readers of their output such as tee: SIGPIPE kills tasks too. */

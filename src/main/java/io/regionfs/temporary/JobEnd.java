@@ -3,14 +3,18 @@ package io.regionfs.temporary;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.Slurm;
 import io.regionfs.threads.DaemonThreads;
+import java.io.File;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jline.utils.Signals;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The end of the Slurm job in which {@code run} runs. Slurm sends SIGTERM to all processes of the
- * job, and SIGKILL after its KillWait. That time is divided, here for the usual 30 s:
+ * The end of the Slurm job in which {@code run} runs. Slurm sends SIGTERM to the first process of
+ * each task, at some sites also to its descendants, and SIGKILL after its KillWait. That time is
+ * divided, here for the usual 30 s:
  *
  * <pre>
  *  0 s  a pass begins, and the command may save
@@ -25,12 +29,17 @@ public final class JobEnd {
   private static final int TERMINATED = 128 + 15;
   private static final Duration LEAST_CLEANUP = Duration.ofSeconds(3);
 
+  private static final long WITNESS_MILLIS = 200;
+
   private final String job = Slurm.ownJob();
   private final Runnable pass;
   private volatile Duration mountTime = Duration.ZERO;
   private volatile boolean warned;
   private volatile boolean begun;
   private volatile long begunNanos;
+
+  /** A child that ends only of SIGTERM, or with this process. */
+  private volatile @Nullable Process witness;
 
   /**
    * @param pass begins to persist, and returns at once
@@ -40,9 +49,13 @@ public final class JobEnd {
   }
 
   /** Takes over SIGTERM, which then also has its usual effect. */
-  public void watch() throws InterruptedException {
+  public void watch() throws IOException, InterruptedException {
     if (!job.isEmpty()) {
       mountTime = mountTime(Slurm.killWait());
+      witness =
+          new ProcessBuilder("/bin/sh", "-c", "trap '' HUP INT QUIT USR1 USR2; read -r _")
+              .directory(new File("/"))
+              .start();
       Signals.register(
           "TERM",
           () -> {
@@ -98,6 +111,17 @@ public final class JobEnd {
   /** Waits for Slurm's answer if a SIGTERM has just come. */
   public synchronized boolean hasBegun() {
     return begun;
+  }
+
+  /**
+   * Whether the SIGTERM has also gone to the children of this process, as with proctrack/linuxproc
+   * and not with proctrack/cgroup. A second one could kill a command that is saving.
+   */
+  boolean hasSignalledChildren() throws InterruptedException {
+    Process child = witness;
+    return child != null
+        && child.waitFor(WITNESS_MILLIS, TimeUnit.MILLISECONDS)
+        && child.exitValue() == TERMINATED;
   }
 
   /** Whether the rest of the time is needed for the last pass. */

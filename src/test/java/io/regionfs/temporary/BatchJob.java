@@ -20,7 +20,10 @@ final class BatchJob {
    * @param train the lines of bash that each task runs
    */
   BatchJob(SshHosts hosts, String train) throws IOException, InterruptedException {
-    assumeThat(Path.of("/usr/sbin/slurmctld")).as("Slurm is installed").exists();
+    this(hosts, train, Boolean.getBoolean("regionfs.slurm.cgroups"));
+  }
+
+  BatchJob(SshHosts hosts, String train, boolean cgroups) throws IOException, InterruptedException {
     this.hosts = hosts;
     directory = Files.createDirectory(hosts.shared.resolve("job"));
     ManualScript manual =
@@ -35,7 +38,7 @@ final class BatchJob {
     assumeThat(asGuest("/usr/bin/test -x '" + Shell.REGIONFS + "'").exit())
         .as("other users can read the checkout")
         .isZero();
-    hosts.startSlurm();
+    hosts.startSlurm(cgroups);
   }
 
   void edit(String text, String replacement) throws IOException {

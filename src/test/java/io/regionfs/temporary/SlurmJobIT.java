@@ -48,6 +48,37 @@ class SlurmJobIT {
 
   @Test
   @Tag("full")
+  void aCommandWithoutSrunGetsSigtermIfSlurmSignalsOnlyRun() throws Exception {
+    cancelCommandWithoutSrun(true);
+  }
+
+  @Test
+  @Tag("full")
+  void aCommandThatSlurmHasSignalledGetsNoSecondSigterm() throws Exception {
+    cancelCommandWithoutSrun(false);
+  }
+
+  private static void cancelCommandWithoutSrun(boolean cgroups) throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String train =
+          """
+          trap 'trap - TERM; sleep 2; echo saved >"$REGIONFS_MOUNT/checkpoints/last"; exit' TERM
+          echo training; while :; do sleep 1 & wait; done
+          """;
+      BatchJob job = new BatchJob(hosts, train, cgroups);
+      job.run(
+          "sbatch --output=log --wrap 'exec regionfs run /tmp/r --memory 32M --persist checkpoints=saved ./train'");
+      job.awaitLog("training");
+      job.run("scancel 1");
+      job.awaitState("CANCELLED");
+      job.run("regionfs load saved loaded");
+      assertThat(job.run("cat loaded/last")).isEqualTo("saved");
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  @Tag("full")
   void eachTimeLimitWarnsTasksBehindAScriptAndAPipe() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       BatchJob job = new BatchJob(hosts, TRAIN);
@@ -115,7 +146,8 @@ class SlurmJobIT {
       job.awaitState("TIMEOUT");
       assertThat(job.log()).contains("--grace gives it more time");
       hosts.awaitNoTraces();
-      assertThat(hosts.on("gpu02", "ls /tmp/scratch").succeeded().out()).isEmpty();
+      assertThat(hosts.on("gpu02", "find /tmp -path '/tmp/scratch-1/*'").succeeded().out())
+          .isEmpty();
       job.submit();
       awaitStep(job, 2);
     }
@@ -130,7 +162,7 @@ class SlurmJobIT {
       job.edit(
           "exec regionfs",
           """
-          [ -n "$SLURM_RESTART_COUNT" ] || { regionfs up /tmp/scratch; echo waiting; sleep 600; }
+          [ -n "$SLURM_RESTART_COUNT" ] || { regionfs up /tmp/scratch-1; echo waiting; sleep 600; }
           exec regionfs""");
       job.submit();
       job.awaitLog("is up on 2 hosts", "waiting\n");
@@ -138,10 +170,12 @@ class SlurmJobIT {
       hosts.on("gpu02", killAgent).succeeded();
       job.run("scontrol requeue 1");
       job.awaitState("PENDING");
-      hosts.on("gpu01", "touch /tmp/scratch/stray").succeeded();
+      hosts
+          .on("gpu01", "install -d -o guest /tmp/scratch-1; touch /tmp/scratch-1/stray")
+          .succeeded();
       job.resume();
       awaitStep(job, 0);
-      assertThat(job.log()).contains("hides files such as /tmp/scratch/stray");
+      assertThat(job.log()).contains("hides files such as /tmp/scratch-1/stray");
     }
   }
 }

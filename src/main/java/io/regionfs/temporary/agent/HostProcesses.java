@@ -9,6 +9,8 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.daemon.state.UnlinkedRegions;
+import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
 import io.regionfs.restart.MountRecords;
@@ -243,27 +245,35 @@ final class HostProcesses {
     if (inJob) {
       killTasks(plan);
     }
-    boolean ended = kill(memory);
-    if (node.isPresent() && Processes.ownUser() == 0) {
-      PublicSockets.removeOf(node.get().pid());
+    boolean ended;
+    try (UnlinkedRegions regions = new UnlinkedRegions(Descriptors.limit() / 2)) {
+      Set<ProcessHandle> killed = kill(memory);
+      regions.unlinkBelow(memory); // a large node takes seconds to end
+      ended = awaitEnd(killed, memory);
+      removeMount(node);
     }
-
-    Optional<RunningMounts.Entry> entry = running.at(mountPoint);
-    boolean foreign = entry.isPresent() && entry().isEmpty() && entry.get().isRunning();
-    if (!foreign && Files.isDirectory(work.node())) {
-      unmount();
-      Files.deleteIfExists(running.watchdogNote(mountPoint));
-    }
-    if (entry.isPresent() && entry().isPresent()) {
-      running.remove(entry.get());
-    }
-
     if (Files.isDirectory(memory) && !LentDirectory.remove(memory).isEmpty()) {
       throw new CommandException(
           memory + " has files that are in use or not RegionFS's: remove it");
     }
     if (!ended) {
       throw notEnded();
+    }
+  }
+
+  private void removeMount(Optional<ProcessHandle> node) throws IOException {
+    if (node.isPresent() && Processes.ownUser() == 0) {
+      PublicSockets.removeOf(node.get().pid());
+    }
+    Optional<RunningMounts.Entry> entry = running.at(mountPoint);
+    boolean own = entry.filter(found -> found.stateDirectory().equals(work.node())).isPresent();
+    boolean foreign = entry.isPresent() && !own && entry.get().isRunning();
+    if (!foreign && (node.isPresent() || Files.isDirectory(work.node()))) {
+      unmount();
+      Files.deleteIfExists(running.watchdogNote(mountPoint));
+    }
+    if (own) {
+      running.remove(entry.get());
     }
   }
 
@@ -280,6 +290,15 @@ final class HostProcesses {
         .forEach(ProcessHandle::destroyForcibly);
   }
 
+  private Set<ProcessHandle> kill(Path memory) throws IOException {
+    Set<ProcessHandle> all = new HashSet<>(ProcessHandle.current().descendants().toList());
+    processOf(work.node()).ifPresent(all::add);
+    processOf(work.replica()).ifPresent(all::add);
+    MountRecords.discard(memory);
+    all.forEach(ProcessHandle::destroyForcibly);
+    return all;
+  }
+
   /**
    * The watchdog of a killed node may have started another one, which no file names yet. So
    * processes are found by their command lines. A watchdog ends by itself when the records are
@@ -287,12 +306,8 @@ final class HostProcesses {
    *
    * @return whether all have ended in time
    */
-  private boolean kill(Path memory) throws IOException, InterruptedException {
-    Set<ProcessHandle> all = new HashSet<>(ProcessHandle.current().descendants().toList());
-    processOf(work.node()).ifPresent(all::add);
-    processOf(work.replica()).ifPresent(all::add);
-    MountRecords.discard(memory);
-    all.forEach(ProcessHandle::destroyForcibly);
+  private boolean awaitEnd(Set<ProcessHandle> all, Path memory)
+      throws IOException, InterruptedException {
     String mark = "\0--state-dir\0" + work.node() + "\0";
     long end = System.nanoTime() + END.toNanos();
     // A process has no command line for a moment of exec(2), so one look is not enough.

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * The hosts of {@code scripts/ssh-hosts}: login, and gpu01 and so on with a real sshd each. In
@@ -43,8 +44,26 @@ public final class SshHosts implements AutoCloseable {
     shell.run(SCRIPT, "up", shared, count).succeeded();
   }
 
+  /** With cgroups only if {@code -Dregionfs.slurm.cgroups=true} is given. */
   public void startSlurm() throws IOException, InterruptedException {
-    shell.run(SCRIPT, "slurm", shared).succeeded();
+    startSlurm(Boolean.getBoolean("regionfs.slurm.cgroups"));
+  }
+
+  /**
+   * @param cgroups whether cgroups track the processes of jobs and limit their memory, as at most
+   *     sites
+   */
+  public void startSlurm(boolean cgroups) throws IOException, InterruptedException {
+    assumeThat(Path.of("/usr/sbin/slurmctld")).as("Slurm is installed").exists();
+    assumeThat(!cgroups || hasCgroupsForSlurm())
+        .as("cgroup version 1: on version 2, slurmd needs a systemd")
+        .isTrue();
+    shell.run(SCRIPT, "slurm", shared, cgroups ? "--cgroups" : "").succeeded();
+  }
+
+  public static boolean hasCgroupsForSlurm() {
+    return Stream.of("freezer", "memory")
+        .allMatch(name -> Files.isWritable(Path.of("/sys/fs/cgroup", name, "tasks")));
   }
 
   /** As by a reset: its processes are killed, and /tmp is empty. */
