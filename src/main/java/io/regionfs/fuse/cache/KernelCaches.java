@@ -526,7 +526,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
 
   @Override
   public boolean hasCurrentPages(InodeId inode) {
-    return pageCache.isCurrent(inode);
+    return pageCache.isCurrent(inode) || pageCache.hasFinalPages(inode);
   }
 
   public WriteBacks writeBacks() {

@@ -72,6 +72,11 @@ final class CachedFile {
 
   volatile boolean sealed;
 
+  /**
+   * Whether the kernel has read all its pages after the file was sealed. Ends at the last close.
+   */
+  volatile boolean sealedPages;
+
   /** As in {@link PageVersions}, of the file in this generation. */
   @GuardedBy("this")
   private long version = PageVersions.NONE;
@@ -102,11 +107,20 @@ final class CachedFile {
     writers -= write ? 1 : 0;
     if (opens == 0) {
       users.clear();
+      sealedPages = false;
     }
   }
 
   synchronized boolean isOpen() {
     return opens > 0;
+  }
+
+  /**
+   * Whether the pages must stay without a lease. They cannot be stale, and may be all that is left
+   * of the file: a mapping would get SIGBUS. A reader that has to fail still needs a READ.
+   */
+  synchronized boolean hasFinalPages() {
+    return sealedPages && readers.stream().allMatch(OpenFile::isUsable);
   }
 
   synchronized boolean isWritable() {

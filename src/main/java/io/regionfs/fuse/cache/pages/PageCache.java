@@ -34,6 +34,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Attributes are valid no longer than the lease, so the rule also holds if the node is stopped
  * or cut off.
  *
+ * <p>The {@linkplain CachedFile#hasFinalPages final pages} of an open sealed file are never
+ * dropped.
+ *
  * <p>Before Linux 6.6, only cached descriptors can have shared mappings. There every open that can
  * read is cached, with or without a lease, and the same rule keeps its reads right. Those kernels
  * also ignore the pages when a direct descriptor reads or writes, so the node drops them.
@@ -163,6 +166,10 @@ public final class PageCache {
     private volatile boolean reader;
     private boolean cached;
     private boolean keepsPages;
+
+    /** Whether the file is sealed, and the kernel drops all older pages to finish the open. */
+    private volatile boolean beginsSealedPages;
+
     private final LongAdder streamedBytes = new LongAdder();
 
     /** The generation in which the kernel drops all pages to finish the open. */
@@ -184,6 +191,10 @@ public final class PageCache {
 
     /** A request has come through this descriptor, so its open has returned. */
     private void onUsed() {
+      if (beginsSealedPages) {
+        beginsSealedPages = false;
+        state.sealedPages = true;
+      }
       if (emptying.get() && emptying.getAndSet(false)) {
         state.size.onEmptying(false);
       }
@@ -220,7 +231,12 @@ public final class PageCache {
       }
       // Pages that were read while nobody could change them have no twins.
       boolean current = !write && revalidation.isTrusted(state);
-      keepsPages |= current;
+      boolean sealed = known != null && known.isSealed() && !known.hasOrigin();
+      if (sealed && current) {
+        state.sealedPages = true;
+      }
+      keepsPages |= current || state.hasFinalPages();
+      beginsSealedPages = sealed && !keepsPages;
       if (cached && current) {
         hits.increment();
         file.markRead();
@@ -439,6 +455,7 @@ public final class PageCache {
     }
 
     public void close() {
+      beginsSealedPages = false; // the open may have failed
       onUsed();
       if (reader || stores) {
         state.revalidation.lock();
@@ -474,6 +491,12 @@ public final class PageCache {
     return file != null && file.hasCachedReaders() && revalidation.isTrusted(file);
   }
 
+  /** As {@link CachedFile#hasFinalPages}. */
+  public boolean hasFinalPages(InodeId inode) {
+    CachedFile file = files.find(inode);
+    return file != null && file.hasFinalPages();
+  }
+
   /** The rule of this class. The caller has checked the lease. */
   public boolean allowsValidAttributes(InodeId inode) {
     CachedFile file = files.find(inode);
@@ -484,6 +507,9 @@ public final class PageCache {
   public boolean needsRefresh(InodeId inode) {
     CachedFile file = files.find(inode);
     KernelInodes mounted = inodes;
+    if (file != null && file.hasFinalPages()) {
+      return false;
+    }
     if (file == null || mounted == null || !revalidation.isTrusted(file)) {
       return true;
     }

@@ -171,7 +171,9 @@ public final class Revalidation {
       }
       file.keeper.follow(
           () -> reader.stat().size(), latest == null ? KernelFile.UNKNOWN : latest.size(), thread);
-      if (reading != null) {
+      if (reading != null && file.hasFinalPages()) {
+        file.kernel.discardAnswers();
+      } else if (reading != null) {
         file.keeper.dropAll(() -> file.kernel.drop(0, KernelFile.ANY));
       }
       if (reading != null && leased) {

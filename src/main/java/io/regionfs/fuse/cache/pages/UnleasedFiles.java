@@ -190,7 +190,7 @@ final class UnleasedFiles implements AutoCloseable {
     if (file.size.most() != known) {
       watch.stir();
     }
-    if (watch.hasPages) {
+    if (watch.hasPages && !file.hasFinalPages()) {
       watch.hasPages = false;
       file.keeper.dropAll(() -> kernel.drop(file.inode.value(), 0, Long.MAX_VALUE));
     }
