@@ -122,6 +122,17 @@ final class PeerCopy implements AutoCloseable {
     }
   }
 
+  /** Asks once, and does not wait until the peer has fetched the range. */
+  boolean askIfWhole(Range wanted) {
+    WantRange.Builder range = WantRange.newBuilder().setReplica(replica).setKnowsAbsent(true);
+    try {
+      return peers.waits().ask(range.setOffset(wanted.offset()).setLength(1).build(), 0).getWhole();
+    } catch (FsException e) {
+      peers.failed(host, e);
+      return false;
+    }
+  }
+
   private boolean ask(WantRange range, long since) {
     long start = files.environment().nanos();
     for (long now = start; true; ) {

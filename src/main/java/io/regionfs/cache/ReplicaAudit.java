@@ -248,6 +248,7 @@ final class ReplicaAudit implements AutoCloseable {
     forEach(suspects, replica -> examine(replica, lost));
     suspects.retainAll(lost);
     suspects.removeIf(replica -> !restores.takeDemand(replica) && restores.awaitsHosts(replica));
+    cached.countHeld(); // a restore must not count on evicting the last copies
     forEach(restores.leftToThisHost(suspects), restores::restore);
   }
 

@@ -29,8 +29,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes this host the home of sealed files that their own hosts have lost. It copies the cached
- * replica into a region first, and changes the layout afterwards. Safe for use by many threads.
+ * Makes this host the home of sealed files that their own hosts have lost. It links the cached
+ * replica to a region first, or else copies it into spare memory, and changes the layout
+ * afterwards. Safe for use by many threads.
  *
  * <pre>
  * whole     -> last copy  the file's hosts have ended, or lack its bytes; it is not evicted now
@@ -184,13 +185,25 @@ final class Restores {
       return;
     }
     boolean hostAlive = lost.upToDate().stream().anyMatch(metadata::isAlive);
+    LentRegion own = memory.findOrNull(file.inode());
+    boolean links = own == null && memory.cached().canLink(replica);
+    if (!links) {
+      memory
+          .cached()
+          .requireSpare(file.allocatedBytes() - (own == null ? 0 : own.slot().allocatedBytes()));
+    }
     Consumer<LentRegion> claim =
         region -> {
-          SparseCopy.copy(replica, file, new LocalRegion(region), regions);
+          if (links) {
+            replica.linkTo(region);
+          } else {
+            region.fillFromSpare(file.allocatedBytes());
+            SparseCopy.copy(replica, file, new LocalRegion(region), regions);
+          }
           region.changes().setModified(file.mtime());
           metadata.restore(file.inode(), file.layout(), self, hostAlive);
         };
-    memory.cached().replaceByRegion(replica, () -> becomeHome(file, claim));
+    memory.cached().replaceByRegion(replica, links, () -> becomeHome(file, claim));
     failed.remove(replica);
     LOG.info("This host has restored file {} from its cached copy", file.inode());
   }

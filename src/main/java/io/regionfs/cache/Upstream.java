@@ -6,6 +6,8 @@ import io.regionfs.data.Region;
 import io.regionfs.data.SmallRead;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.CachedAt;
@@ -106,8 +108,18 @@ final class Upstream implements AutoCloseable {
       }
       Range range = new Range(offset, length, until);
       atSource = atSource || !readPeers(range, buffer, start);
-      if (atSource) {
-        readSource(range, buffer, start);
+      try {
+        if (atSource) {
+          readSource(range, buffer, start);
+        }
+      } catch (FsException e) {
+        if (e.errno() != Errno.EIO
+            || file.hasOrigin()
+            || !findLastCopies(range)
+            || !readPeers(range, buffer, environment.nanos())) {
+          throw e;
+        }
+        atSource = false;
       }
     }
   }
@@ -117,6 +129,22 @@ final class Upstream implements AutoCloseable {
     return atOrigin.get() > 0
         ? OptionalLong.of(0)
         : copies.values().stream().flatMapToLong(peer -> peer.originIdleNanos().stream()).min();
+  }
+
+  /**
+   * A lost file stays in whole replicas while no host can spare the memory to restore it. They wait
+   * for nobody, so any link of a chain may ask them. Returns whether there are any.
+   */
+  private boolean findLastCopies(Range range) {
+    List<PeerCopy> whole =
+        candidatesOf(peers.join(file, 0, 0, false)).bestFirst.stream()
+            .filter(peer -> !peer.hasFailed() && peer.askIfWhole(range))
+            .limit(1)
+            .toList();
+    if (!whole.isEmpty()) {
+      candidates.put(CHAIN, new Candidates(whole, environment.nanos()));
+    }
+    return !whole.isEmpty();
   }
 
   private boolean readWhileJoining(TransferBuffer buffer) {

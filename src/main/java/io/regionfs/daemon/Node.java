@@ -222,6 +222,7 @@ public final class Node implements ServingProcess {
     }
     FuseMount mounted = mount(session, fileSystem, lent, next);
 
+    lent.cleaners().start(next::checkFiles);
     RunningMounts.Entry entry = entry(running, directory);
     NodeCore.Home home = core.home();
     NodeParts parts =
@@ -248,6 +249,8 @@ public final class Node implements ServingProcess {
             () ->
                 joined(
                     trouble(transports.fabric()),
+                    lent.cleaners().trouble(),
+                    next.trouble(),
                     fileSystem.trouble(file -> lent.findOrNull(file) != null)));
     lifetimes.add("entry", () -> running.remove(entry));
     running.add(entry);

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.NodeStatus;
+import io.regionfs.admin.Program;
 import io.regionfs.admin.RestartMessages;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.LentDirectory;
@@ -57,6 +58,7 @@ final class NodeRestarts implements AutoCloseable {
   private volatile boolean afterCrash;
 
   private volatile String remark = "";
+  private volatile String trouble = "";
 
   @GuardedBy("this")
   private boolean ending;
@@ -122,6 +124,35 @@ final class NodeRestarts implements AutoCloseable {
     if (!afterCrash) {
       MountRecords.discard(directory);
     }
+  }
+
+  /**
+   * Looks for records that a cleaner has removed. Twins are in use, and cannot move to a new file.
+   */
+  synchronized void checkFiles() {
+    if (ending) {
+      return;
+    }
+    try {
+      if (afterCrash && !MountRecords.areKeptIn(directory)) {
+        afterCrash = false;
+        trouble =
+            "-o restart has no effect, because another program has removed files in "
+                + directory
+                + ": run "
+                + Program.command("restart", options.mountPoint());
+        LOG.warn("{}", trouble);
+        MountRecords.discard(directory);
+      }
+      records.renewAppendsIn(directory);
+    } catch (IOException e) {
+      LOG.warn("Cannot renew the records in {}: {}", directory, e.getMessage());
+    }
+  }
+
+  /** What has gone wrong since the start; empty: nothing. */
+  String trouble() {
+    return trouble;
   }
 
   private static void requirePossible(MountHandover mount) throws IOException {
@@ -271,11 +302,18 @@ final class NodeRestarts implements AutoCloseable {
     if (!parts.session().membership().isLeaseHeld()) {
       throw new IOException("the metadata service does not answer: try again later");
     }
+    if (!parts.lent().cleaners().survivesKill()) {
+      throw new IOException(
+          "another program has removed files in "
+              + directory
+              + ", and the next process would lose those that are left: unmount and mount instead");
+    }
+    checkFiles();
     if (!records.isComplete()) {
       throw new IOException(directory + " is full: free some memory there");
     }
     try {
-      if (twins == null) {
+      if (twins == null || !afterCrash) {
         try (TwinFile file = TwinFile.create(directory)) {
           parts.fileSystem().twins().saveTo(file);
         }

@@ -172,9 +172,13 @@ public final class RemoteRegions implements Regions {
         new CallTarget(inode, number, 0), host, false, plainAccess.givingUpAfter(BACKUP_TIMEOUT));
   }
 
-  /** Has another host begin an empty copy of a region whose home is {@code home}. */
-  public void makeCopy(InodeId inode, NodeId host, long number, NodeId home) {
-    HomeCall.Builder call = copyCall(inode, number).setMakeCopy(home.value());
+  /**
+   * Has another host begin an empty copy of a region whose home is {@code home}. ENOSPC if that
+   * host cannot spare the bytes that will be copied.
+   */
+  public void makeCopy(InodeId inode, NodeId host, long number, NodeId home, long fillBytes) {
+    HomeCall.Builder call =
+        copyCall(inode, number).setMakeCopy(home.value()).setFillBytes(fillBytes);
     var unused = ask(host, call.build());
   }
 

@@ -39,11 +39,14 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
     InodeId inode = new InodeId(call.getInode());
     switch (call.getCallCase()) {
       case KEEP_COPIES -> replication.get().keep(inode, call.getKeepCopies());
-      case MAKE_COPY ->
-          replication
-              .get()
-              .incoming()
-              .makeBackup(inode, call.getCopy(), new NodeId(call.getMakeCopy()));
+      case MAKE_COPY -> {
+        memory.cached().requireSpare(call.getFillBytes());
+        replication
+            .get()
+            .incoming()
+            .makeBackup(inode, call.getCopy(), new NodeId(call.getMakeCopy()));
+        memory.heldCopies().find(inode, call.getCopy()).fillFromSpare(call.getFillBytes());
+      }
       case BEGIN_PART ->
           replication.get().incoming().beginPart(inode, call.getCopy(), call.getBeginPart());
       case ADOPT_COPY -> {

@@ -10,6 +10,7 @@ import java.io.InputStream;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.UserPrincipal;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -38,6 +39,8 @@ class CommandJournal implements Closeable {
   /** The length of each file. A system call to ask for it takes as long as one to write. */
   private final long[] lengths = new long[2];
 
+  private final List<Path> paths;
+  private final UserPrincipal owner;
   private int current;
 
   /** The commands that were added and not written yet. Then there is room for one more. */
@@ -55,10 +58,12 @@ class CommandJournal implements Closeable {
    * @param paths of the two files
    */
   CommandJournal(List<Path> paths) throws IOException {
+    this.paths = paths;
     for (int i = 0; i < files.length; i++) {
       files[i] = new RandomAccessFile(paths.get(i).toFile(), "rw");
       files[i].setLength(0);
     }
+    owner = Files.getOwner(paths.get(0));
   }
 
   /** Reads what an earlier process left, in the order of the numbers. */
@@ -121,6 +126,9 @@ class CommandJournal implements Closeable {
     if (last[other] == 0 && lengths[current] > TURN_BYTES) {
       current = other;
     }
+    if (lengths[current] == 0) {
+      renewIfRemoved();
+    }
     RandomAccessFile file = files[current];
     try {
       file.write(records, 0, length);
@@ -131,6 +139,19 @@ class CommandJournal implements Closeable {
     }
     lengths[current] += length;
     last[current] = number;
+  }
+
+  /** A cleaner may have removed the empty current file. The lent memory renews the directory. */
+  private void renewIfRemoved() throws IOException {
+    Path path = paths.get(current);
+    Path directory = path.resolveSibling(".");
+    if (Files.notExists(path)
+        && Files.exists(directory)
+        && Files.getOwner(directory).equals(owner)) {
+      RandomAccessFile removed = files[current];
+      files[current] = new RandomAccessFile(path.toFile(), "rw");
+      removed.close();
+    }
   }
 
   /** The service has committed all commands up to this one. */

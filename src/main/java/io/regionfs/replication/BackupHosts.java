@@ -24,6 +24,7 @@ import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -35,6 +36,7 @@ final class BackupHosts implements AutoCloseable {
   static final int BUFFER_BYTES = 1 << 20;
   static final int INODES_PER_CALL = 2_000;
   private static final int MOST_IDLE_BUFFERS = 4;
+  private static final long REFUSAL_NANOS = Duration.ofSeconds(3).toNanos();
 
   private final Environment environment;
   private final RemoteRegions others;
@@ -59,6 +61,9 @@ final class BackupHosts implements AutoCloseable {
   private final Set<NodeId> used = ConcurrentHashMap.newKeySet();
 
   private final IdleBuffers buffers;
+  private final Map<NodeId, Refusal> refusals = new ConcurrentHashMap<>();
+
+  private record Refusal(long bytes, long nanos) {}
 
   @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
   BackupHosts(
@@ -109,11 +114,30 @@ final class BackupHosts implements AutoCloseable {
 
   /** Begins an empty backup at another host. */
   @SuppressWarnings("MustBeClosedChecker") // closed when the backup is given up
-  Backup make(InodeId inode, NodeId host, long stripeBytes, long lease) {
+  Backup make(InodeId inode, NodeId host, long stripeBytes, long lease, long fillBytes) {
     long number = newNumber();
-    others.makeCopy(inode, host, number, homes.self());
+    try {
+      others.makeCopy(inode, host, number, homes.self(), fillBytes);
+    } catch (FsException e) {
+      if (e.errno() == Errno.ENOSPC) {
+        refusals.put(host, new Refusal(fillBytes, environment.nanos()));
+      }
+      throw e;
+    }
     used.add(host);
     return new Backup(host, number, others.openCopy(inode, host, number), stripeBytes, lease);
+  }
+
+  /**
+   * The hosts that have just refused a backup of this size. Their figures do not show what their
+   * programs need, and each attempt costs two commands.
+   */
+  List<NodeId> refusing(long bytes) {
+    refusals.values().removeIf(one -> environment.nanos() - one.nanos > REFUSAL_NANOS);
+    return refusals.entrySet().stream()
+        .filter(one -> one.getValue().bytes <= bytes)
+        .map(Map.Entry::getKey)
+        .toList();
   }
 
   /** A backup of a former primary, and what its host says about it. */

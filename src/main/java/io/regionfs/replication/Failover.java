@@ -184,6 +184,11 @@ final class Failover implements AutoCloseable {
     Held backup = held.all().get(inode);
     if (backup != null && !backup.home().equals(NodeId.NONE)) {
       ask(backup.home(), List.of(inode), Map.of(inode, backup));
+      if (replicator.incoming().isHeldBack(inode, backup.number())
+          && hosts.findMissing(List.of(inode), backup.home()).getMissing().getInodesCount() > 0) {
+        replicator.incoming().finishJournal(backup.number()); // its node may keep it open for long
+        replacePrimary(inode, backup, true);
+      }
     }
   }
 

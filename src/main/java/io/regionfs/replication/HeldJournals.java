@@ -244,6 +244,15 @@ public final class HeldJournals implements AutoCloseable {
     return journals.values().stream().anyMatch(journal -> journal.isBehind(inode));
   }
 
+  /** Closes and sends the journal, if any, that has made the backups with this number. */
+  void finishNow(long number) {
+    HeldJournal journal = journals.get(number);
+    if (journal != null) {
+      journal.fence();
+      finish(journal);
+    }
+  }
+
   /** Whether it is too early to ask the service about a backup with this number. */
   boolean holdsBack(InodeId inode, long number) {
     HeldJournal journal = journals.get(number);

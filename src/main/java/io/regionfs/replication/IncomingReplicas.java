@@ -65,6 +65,11 @@ public final class IncomingReplicas {
     return !journals.isEmpty();
   }
 
+  /** As {@link HeldJournals#finishNow}. */
+  void finishJournal(long number) {
+    journals.finishNow(number);
+  }
+
   /** As {@link HeldJournals#holdsBack}. */
   boolean isHeldBack(InodeId inode, long number) {
     return journals.holdsBack(inode, number);

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,11 +43,16 @@ public final class Inventory implements AutoCloseable {
   /** A pause is at least this many times as long as the comparison before it. */
   private static final int IDLE_FACTOR = 10;
 
+  private static final int REPETITIONS_AFTER_LOSS = 3;
+
   private final LentMemory memory;
   private final Replicator replicator;
   private final BackupHosts hosts;
   private final NodeId self;
   private final DeferredTask next;
+
+  /** So many comparisons follow even if nothing seems lost. */
+  private final AtomicInteger repetitions = new AtomicInteger();
 
   /** The files that were listed here, and were not here, at the last comparison. */
   private volatile Map<InodeId, FileLayout> lost = new ConcurrentHashMap<>();
@@ -90,6 +96,12 @@ public final class Inventory implements AutoCloseable {
     next.runWithin(Duration.ZERO);
   }
 
+  /** Memory was lost just now. The service may hear of its newest files only from a journal. */
+  void onLoss() {
+    repetitions.set(REPETITIONS_AFTER_LOSS);
+    takeSoon();
+  }
+
   private void takeAndReport() {
     long start = memory.environment().nanos();
     boolean changed = false;
@@ -99,6 +111,9 @@ public final class Inventory implements AutoCloseable {
       lost = found;
       memory.lostUnreported().retainAll(found.keySet());
       if (found.isEmpty()) {
+        if (repetitions.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
+          next.runWithin(Duration.ofMillis(FIRST_PAUSE_MILLIS));
+        }
         return;
       }
       report();

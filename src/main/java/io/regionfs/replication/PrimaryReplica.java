@@ -349,6 +349,9 @@ public final class PrimaryReplica implements ChangeOrder {
   /** Tells the metadata service which backups are in sync, if it does not know. */
   void reportBackups() {
     while (!reported) {
+      if (region.hasLostFile()) { // a backup that it has failed to fill may have the only bytes
+        throw new FsException(Errno.EAGAIN, "the memory of region " + inode + " was removed");
+      }
       List<NodeId> listed = hosts.steps().setBackups(inode, backups);
       reported = true;
       everReported = true;
@@ -439,7 +442,8 @@ public final class PrimaryReplica implements ChangeOrder {
       if (listed) {
         hosts.steps().addSyncing(inode, host);
       }
-      Backup backup = hosts.make(inode, host, layout.stripeBytes(), lease);
+      Backup backup =
+          hosts.make(inode, host, layout.stripeBytes(), lease, region.slot().allocatedBytes());
       backups.add(backup);
       return backup;
     } catch (FsException e) {

@@ -482,6 +482,11 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   }
 
   @Override
+  public void onMemoryLost() {
+    inventory.onLoss();
+  }
+
+  @Override
   public void replaceLost(InodeId inode) {
     failover.replaceLost(inode);
   }

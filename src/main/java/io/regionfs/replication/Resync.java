@@ -135,6 +135,9 @@ final class Resync {
     Set<NodeId> taken = new HashSet<>(layout.hosts());
     primary.backups().forEach(backup -> taken.add(backup.host()));
     long bytes = region.slot().allocatedBytes();
+    if (!awaited) {
+      taken.addAll(hosts.refusing(bytes));
+    }
     while (awaited
         || !Placer.among(hosts.survey().hints()).except(taken).forRepair(bytes).isEmpty()) {
       List<NodeId> found = findHosts(1, taken, node -> node.hasRoomForBackup(bytes));

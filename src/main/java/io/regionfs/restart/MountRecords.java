@@ -130,6 +130,18 @@ public final class MountRecords implements AutoCloseable {
     appends = new AppendRecords(environment, appendTable);
   }
 
+  /** Writes the records of appends again if another program has removed their file. */
+  public void renewAppendsIn(Path directory) throws IOException {
+    if (!appendTable.equals(table) && Files.notExists(directory.resolve(APPENDS))) {
+      appendTable.keepIn(directory.resolve(APPENDS));
+    }
+  }
+
+  /** Whether the files are there that a process needs to take over after a crash. */
+  public static boolean areKeptIn(Path directory) {
+    return Files.exists(file(directory)) && TwinFile.isIn(directory);
+  }
+
   /** To be called when the lent memory is deleted. */
   public static void discardAppends(Path directory) throws IOException {
     Files.deleteIfExists(directory.resolve(APPENDS));

@@ -108,6 +108,10 @@ public final class TwinFile implements AutoCloseable {
     Files.deleteIfExists(directory.resolve(INHERITED));
   }
 
+  static boolean isIn(Path directory) {
+    return Files.exists(directory.resolve(CURRENT));
+  }
+
   static void discard(Path directory) throws IOException {
     Files.deleteIfExists(directory.resolve(CURRENT));
     dropInherited(directory);

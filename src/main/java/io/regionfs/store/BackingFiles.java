@@ -5,9 +5,12 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The sparse tmpfs files that hold the regions' bytes. Each region has one file, whose name is the
@@ -24,6 +27,9 @@ public final class BackingFiles {
 
   private final Path directory;
   private final boolean makesHugePages;
+
+  /** Null until the regions of a former process are recovered. */
+  private volatile @Nullable CleanerWatch cleaners;
 
   /** Something to do with an open file. */
   @FunctionalInterface
@@ -42,6 +48,37 @@ public final class BackingFiles {
     this.directory = directory;
     this.makesHugePages = makesHugePages;
     this.prefix = (directory + "/").getBytes(Charset.defaultCharset());
+  }
+
+  /** The files of another directory, under the same {@link CleanerWatch}. */
+  BackingFiles beside(Path other, boolean hugePages) {
+    BackingFiles files = new BackingFiles(other, hugePages);
+    files.cleaners = cleaners;
+    return files;
+  }
+
+  void watchBy(CleanerWatch watch) {
+    cleaners = watch;
+  }
+
+  /** As {@link CleanerWatch#onMissingFile}. */
+  private boolean reportMissing() {
+    CleanerWatch watch = cleaners;
+    return watch != null && watch.onMissingFile();
+  }
+
+  /** Whether the directory was removed, and may be another user's now. */
+  private boolean isUnusable() {
+    CleanerWatch watch = cleaners;
+    return watch != null && !watch.trouble().isEmpty();
+  }
+
+  /** Only the {@link CleanerWatch} may make the directories above it. */
+  void makeDirectory() throws IOException {
+    if (Files.notExists(directory.getParent()) && !reportMissing()) {
+      throw new IOException(directory.getParent() + " was removed");
+    }
+    Files.createDirectories(directory);
   }
 
   /** How many bytes {@link #putPath} writes. */
@@ -75,16 +112,26 @@ public final class BackingFiles {
     return new InodeId(Long.parseUnsignedLong(name, 16));
   }
 
-  /**
-   * Sets the length of the file, and creates the file if it is missing. This allocates no memory.
-   */
-  void setLength(InodeId inode, long bytes) {
-    use(inode, LibC.O_CREAT, fd -> check("ftruncate", inode, C.ftruncate(fd, bytes)));
+  /** Sets the length of the file. This allocates no memory. */
+  void setLength(InodeId inode, long bytes, boolean create) {
+    use(inode, create ? LibC.O_CREAT : 0, fd -> check("ftruncate", inode, C.ftruncate(fd, bytes)));
   }
 
   /** Whether the region has ever held memory. */
   public boolean exists(InodeId inode) {
     return Files.exists(path(inode));
+  }
+
+  boolean isMissing(InodeId inode) {
+    return isUnusable() ? !exists(inode) : Files.notExists(path(inode));
+  }
+
+  void link(InodeId inode, Path existing) {
+    try {
+      Files.createLink(path(inode), existing);
+    } catch (IOException e) {
+      throw new FsException(Errno.EIO, "cannot link the memory of region " + inode + ": " + e, e);
+    }
   }
 
   long length(InodeId inode) {
@@ -172,14 +219,38 @@ public final class BackingFiles {
   }
 
   private int open(InodeId inode, int flags) {
-    return (int)
-        check(
-            "open",
-            inode,
-            C.open(
-                path(inode).toString(),
-                LibC.O_RDWR | LibC.O_NOATIME | LibC.O_CLOEXEC | flags,
-                0600));
+    String path = path(inode).toString();
+    return open(
+        inode,
+        flags != 0,
+        () -> C.open(path, LibC.O_RDWR | LibC.O_NOATIME | LibC.O_CLOEXEC | flags, 0600));
+  }
+
+  /**
+   * Returns the descriptor of a call of open(2).
+   *
+   * @throws FsException EAGAIN if the file was removed. The region is given up in a moment, and the
+   *     next attempt then finds a backup, or fails as for any lost file
+   */
+  int open(InodeId inode, boolean creates, IntSupplier call) {
+    if (isUnusable() && !reportMissing()) {
+      throw new FsException(Errno.EIO, directory + " cannot be used: see 'regionfs status'");
+    }
+    int fd = call.getAsInt();
+    if (fd >= 0 || LibC.errno() != Errno.ENOENT.code()) {
+      return (int) check("open", inode, fd);
+    }
+    boolean usable = reportMissing();
+    if (!creates || !usable) {
+      throw new FsException(
+          usable ? Errno.EAGAIN : Errno.EIO, "the memory of region " + inode + " was removed");
+    }
+    try {
+      makeDirectory();
+    } catch (IOException e) {
+      throw new FsException(Errno.EIO, "cannot make " + directory + " again: " + e, e);
+    }
+    return (int) check("open", inode, call.getAsInt());
   }
 
   /**
@@ -335,10 +406,11 @@ public final class BackingFiles {
 
   /** Removes the file if there is one. */
   void delete(InodeId inode) {
+
     long path = Memory.allocate(pathBytes());
     try {
       putPath(inode, path);
-      if (C.unlink(path) != 0 && LibC.errno() != Errno.ENOENT.code()) {
+      if (C.unlink(path) != 0 && LibC.errno() != Errno.ENOENT.code() && !isUnusable()) {
         throw failure("unlink", inode);
       }
     } finally {

@@ -217,7 +217,7 @@ public final class BackupReplicas {
   }
 
   private void recoverMemory(LentRegion region, InodeId inode) {
-    if (host.files().exists(inode)) {
+    if (region.slot().allocatedBytes() != 0 || host.files().exists(inode)) {
       boolean unused = region.recover();
     }
   }

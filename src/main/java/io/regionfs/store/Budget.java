@@ -5,6 +5,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** A number of bytes that may be in use at once. Lock-free. */
@@ -15,6 +16,7 @@ final class Budget {
   /** Null: nothing else uses the bytes that are not reserved. */
   private volatile @Nullable BooleanSupplier reclaim;
 
+  private volatile LongConsumer spareCheck = bytes -> {};
   private final AtomicInteger directRegions = new AtomicInteger();
   private final AtomicInteger freeing = new AtomicInteger();
   private final List<Runnable> watchers = new CopyOnWriteArrayList<>();
@@ -36,6 +38,15 @@ final class Budget {
    */
   void watchBy(Runnable watcher) {
     watchers.add(watcher);
+  }
+
+  void checkSpareBy(LongConsumer now) {
+    spareCheck = now;
+  }
+
+  /** As {@link CachedReplicas#requireSpare}. */
+  void requireSpare(long bytes) {
+    spareCheck.accept(bytes);
   }
 
   private void tellWatchers() {

@@ -4,8 +4,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.DetachedTmpfs;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
-import java.nio.file.FileStore;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -29,7 +27,6 @@ final class CacheMemory implements AutoCloseable {
   /** Null: the directory is in that of the lent memory. */
   private final @Nullable DetachedTmpfs tmpfs;
 
-  private final @Nullable FileStore sharedTmpfs;
   private final SlotTable slots;
   private final RegionContext context;
 
@@ -41,17 +38,18 @@ final class CacheMemory implements AutoCloseable {
     DetachedTmpfs own = DetachedTmpfs.mount(options.hugePages());
     tmpfs = own;
     directory = own != null ? own.path() : options.directory().resolve(MemoryDirectory.CACHED);
+    BackingFiles files = host.files().beside(directory, own != null && options.hugePages());
     try {
       if (own == null) {
-        Files.createDirectories(directory);
+        files.makeDirectory();
       }
-      sharedTmpfs = own == null ? Files.getFileStore(directory) : null;
+
       slots = SlotTable.open(directory.resolve(MemoryDirectory.SLOTS), fabric);
     } catch (IOException e) {
       discard();
       throw e;
     }
-    BackingFiles files = new BackingFiles(directory, own != null && options.hugePages());
+
     context =
         new RegionContext(
             host.environment(),
@@ -69,9 +67,9 @@ final class CacheMemory implements AutoCloseable {
     return region.context().files().equals(context.files());
   }
 
-  /** Null if the replicas have a tmpfs of their own. */
-  @Nullable FileStore sharedTmpfs() {
-    return sharedTmpfs;
+  /** False if the replicas have a tmpfs of their own. */
+  boolean isInLentDirectory() {
+    return tmpfs == null;
   }
 
   long usedBytes() {

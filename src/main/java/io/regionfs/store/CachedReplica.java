@@ -5,6 +5,7 @@ import io.regionfs.data.BackingFile;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.store.CachedPiece.State;
@@ -58,6 +59,7 @@ public final class CachedReplica {
   private volatile boolean evicted;
 
   private volatile boolean lastCopy;
+  private volatile boolean linked;
   private volatile @Nullable FsException failure;
 
   /** Of the latest prefetch that has asked for it; 0: none has. */
@@ -279,7 +281,7 @@ public final class CachedReplica {
       }
       return piece.state == State.PRESENT; // otherwise a hole may have been read
     } catch (FsException e) {
-      if (evicted) {
+      if (region.hasLostFile() || evicted) {
         return false;
       }
       throw e;
@@ -322,6 +324,21 @@ public final class CachedReplica {
       lastCopy = now;
     }
     owner.onHoldChanged(this);
+  }
+
+  /** Gives an empty region the memory of this last copy, which is then evicted only as a whole. */
+  public void linkTo(LentRegion target) {
+    synchronized (owner) {
+      if (evicted || !isWhole()) {
+        throw new FsException(Errno.ESTALE, "the cached copy is gone");
+      }
+      linked = true;
+    }
+    target.link(region);
+  }
+
+  boolean isLinked() {
+    return linked;
   }
 
   boolean isHeld() {

@@ -2,6 +2,7 @@ package io.regionfs.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
@@ -79,6 +80,8 @@ public final class CachedReplicas implements AutoCloseable {
   /** The tmpfs of the regions; null if others use it too, and the kernel writes nothing there. */
   private final @Nullable FileStore lentTmpfs;
 
+  private final FileStore sharedTmpfs;
+
   @GuardedBy("this")
   private final EvictionOrder order =
       new EvictionOrder(() -> Math.min(roomBytes(), roomBesidePages()));
@@ -95,6 +98,12 @@ public final class CachedReplicas implements AutoCloseable {
 
   /** What the replicas have borrowed. */
   private final AtomicLong bytes = new AtomicLong();
+
+  /** Of {@link #bytes}, those that are becoming regions. The budget counts them as such. */
+  private final AtomicLong replacedBytes = new AtomicLong();
+
+  /** Of these, the ones whose regions take no further memory. */
+  private final AtomicLong linkedBytes = new AtomicLong();
 
   private volatile long heldBytes;
 
@@ -121,7 +130,9 @@ public final class CachedReplicas implements AutoCloseable {
     this.lentTmpfs =
         options.files().equals(options.directory()) ? null : Files.getFileStore(options.files());
     MemoryDirectory.deleteCached(options.directory().resolve(MemoryDirectory.CACHED));
+    this.sharedTmpfs = Files.getFileStore(options.directory());
     host.budget().reclaimBy(this::reclaim);
+    host.budget().checkSpareBy(this::requireSpare);
     host.budget().watchBy(this::requestTrim);
   }
 
@@ -132,17 +143,16 @@ public final class CachedReplicas implements AutoCloseable {
 
   private final class Watched implements MemoryWatch.Cache {
     @Override
-    public @Nullable FileStore sharedTmpfs() throws IOException {
-      synchronized (CachedReplicas.this) {
-        return closed ? null : memory().sharedTmpfs();
-      }
+    public @Nullable FileStore sharedTmpfs() {
+      CacheMemory made = memory;
+      return (made == null ? lentTmpfs == null : made.isInLentDirectory()) ? sharedTmpfs : null;
     }
 
     /** Pieces that are admitted but still awaited have no memory yet. */
     @Override
     public long usedBytes() {
       CacheMemory made = memory;
-      return host.budget().usedBytes() + (made == null ? 0 : made.usedBytes());
+      return host.budget().usedBytes() + (made == null ? 0 : made.usedBytes()) - linkedBytes.get();
     }
 
     @Override
@@ -171,6 +181,24 @@ public final class CachedReplicas implements AutoCloseable {
   public void measureRoom() {
     if (share.measureIfDue()) {
       freeBuffersIfNoRoom();
+    }
+  }
+
+  /**
+   * The rule for bytes that RegionFS copies by itself, in a repair, a move or a restore: they get
+   * only the memory that a cached replica could get, and so none that programs need.
+   *
+   * @throws FsException ENOSPC unless so much is spare, if need be after evictions
+   */
+  public void requireSpare(long more) {
+    if (more <= 0) {
+      return;
+    }
+    share.measureIfDue();
+    if (more > roomBesidePages() - heldBytes) {
+      throw new FsException(
+          Errno.ENOSPC,
+          "programs on the receiving host need its memory: make room in its memory cgroup and /dev/shm");
     }
   }
 
@@ -407,12 +435,18 @@ public final class CachedReplicas implements AutoCloseable {
 
   /** By how much regions and replicas together are too large; negative: what is free. */
   private long excessBytes() {
-    return Math.max(overBudgetBytes(), host.budget().usedBytes() + bytes.get() - ceilingBytes);
+    return Math.max(
+        overBudgetBytes(),
+        host.budget().usedBytes() + bytes.get() - linkedBytes.get() - ceilingBytes);
   }
 
   private long overBudgetBytes() {
     Budget budget = host.budget();
-    return budget.usedBytes() + uncountedBytes + bytes.get() - budget.limitBytes();
+    return budget.usedBytes()
+        + uncountedBytes
+        + bytes.get()
+        - replacedBytes.get()
+        - budget.limitBytes();
   }
 
   private static long bytesOf(List<CachedPiece> some) {
@@ -432,7 +466,13 @@ public final class CachedReplicas implements AutoCloseable {
     for (CachedPiece victim : victims) {
       CachedReplica replica = victim.replica;
       boolean first = replica.isWhole() || replica.evictedPieces() == 0;
-      if (remove(victim)) {
+      if (replica.isLinked()) { // a hole in its file would be one in the region
+        long whole = replica.bytes();
+        if (!replica.equals(growing) && remove(replica)) {
+          freed += whole;
+          freeing.add(() -> free(replica));
+        }
+      } else if (remove(victim)) {
         credit.payFor(victim);
         evictions.add(first ? 1 : 0);
         freed += victim.bytes();
@@ -586,7 +626,7 @@ public final class CachedReplicas implements AutoCloseable {
     trimmer.runWithin(TRIM_PERIOD);
   }
 
-  private void countHeld() {
+  public void countHeld() {
     long sum = 0;
     for (CachedReplica replica : List.copyOf(perhapsHeld)) {
       if (!replica.isHeld()) {
@@ -609,19 +649,43 @@ public final class CachedReplicas implements AutoCloseable {
   }
 
   /**
-   * Runs a task that copies a held replica into a region, and then evicts it if it can. The
-   * replica's memory does not count meanwhile, so that a full host can do that, too.
+   * Whether a new region can {@linkplain CachedReplica#linkTo share} the replica's memory. A file
+   * with holes would take more than its quota counts.
    */
-  public void replaceByRegion(CachedReplica replica, Runnable task) {
+  public boolean canLink(CachedReplica replica) {
+    return lentTmpfs == null
+        && Objects.requireNonNull(memory).isInLentDirectory()
+        && replica.file().allocatedBytes() >= replica.bytes();
+  }
+
+  /**
+   * Runs a task that gives a region the bytes of a held replica, and then evicts it if it can. The
+   * replica does not count against the budget meanwhile, so that a full host can do that, too.
+   *
+   * @param links whether the task links the replica instead of copying it
+   */
+  public void replaceByRegion(CachedReplica replica, boolean links, Runnable task) {
     long held = replica.bytes();
-    bytes.addAndGet(-held);
+    replacedBytes.addAndGet(held);
+    linkedBytes.addAndGet(links ? held : 0);
     try {
       task.run();
       replica.setLastCopy(false);
       boolean unused = evict(replica);
     } finally {
-      bytes.addAndGet(held);
+      replacedBytes.addAndGet(-held);
+      linkedBytes.addAndGet(links ? -held : 0);
     }
+  }
+
+  /** Evicts the replica, if any, whose region has lost its file. Returns whether there was one. */
+  boolean giveUp(LentRegion region) {
+    CachedReplica replica = find(region.inode());
+    if (replica == null || !replica.region().equals(region)) {
+      return false;
+    }
+    replica.setLastCopy(false);
+    return evict(replica);
   }
 
   public CacheStatus status() {

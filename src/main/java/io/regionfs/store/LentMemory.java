@@ -25,6 +25,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -95,6 +96,7 @@ public final class LentMemory implements Regions {
   private final BackupReplicas held;
   private final RunningRemovals removals = new RunningRemovals();
   private final CachedReplicas cached;
+  private final CleanerWatch cleaners;
 
   /** The layout versions in which the latest regions have left this host, the oldest first. */
   private final Map<InodeId, Long> departures = Collections.synchronizedMap(new LinkedHashMap<>());
@@ -125,6 +127,9 @@ public final class LentMemory implements Regions {
     void replaceLost(InodeId inode);
 
     void deleted(InodeId inode);
+
+    /** Regions or backups of this host have lost their memory. */
+    void onMemoryLost();
   }
 
   private LentMemory(
@@ -146,6 +151,7 @@ public final class LentMemory implements Regions {
     this.generation = environment.random().nextLong();
     this.hugePages = new HugePageMaker(host, regions.values());
     this.held = new BackupReplicas(slots, host, inode -> whenRemoved.accept(inode));
+    this.cleaners = new CleanerWatch(this, slots);
   }
 
   public Environment environment() {
@@ -193,6 +199,7 @@ public final class LentMemory implements Regions {
       CachedReplicas cached = new CachedReplicas(options, fabric, host);
       LentMemory memory = new LentMemory(directory, slots, host, cached, fabric, buffers);
       memory.recover(options.files());
+      files.watchBy(memory.cleaners);
       if (options.hugePages()) {
         memory.hugePages.start();
       }
@@ -426,6 +433,9 @@ public final class LentMemory implements Regions {
     if (deletions.contains(inode)) {
       throw new FsException(Errno.ENOENT, "file " + inode + " was deleted");
     }
+    if (directory.isLost(inode)) {
+      throw new NotPrimaryException(inode, NotPrimaryException.UNKNOWN);
+    }
     departures.remove(inode);
     return new LentRegion(inode, slots.occupy(inode, environment.timeOfDay()), host);
   }
@@ -515,7 +525,7 @@ public final class LentMemory implements Regions {
   public void makeFirstBackup(InodeId inode, long number, NodeId primary) {
     held.runUnderLock(
         () -> {
-          if (!hasBytesOf(inode)) {
+          if (!hasBytesOf(inode) && !directory.isLost(inode)) {
             held.make(inode, number, primary);
           }
         });
@@ -583,6 +593,7 @@ public final class LentMemory implements Regions {
             throw new FsException(Errno.EAGAIN, "this host has just got a part of file " + inode);
           }
           held.make(inode, number, primary);
+          directory.forgetLoss(inode);
         });
   }
 
@@ -630,6 +641,42 @@ public final class LentMemory implements Regions {
     depart(inode, region, version, () -> region.drop(slots, false));
   }
 
+  public CleanerWatch cleaners() {
+    return cleaners;
+  }
+
+  Collection<LentRegion> regions() {
+    return regions.values();
+  }
+
+  /** Ends regions, backups and cached replicas whose files were removed. Returns how many. */
+  int giveUp(List<LentRegion> lost) {
+    int count = 0;
+    for (LentRegion region : lost) {
+      count += cached.giveUp(region) || held.underLock(() -> giveUp(region)) ? 1 : 0;
+    }
+    Replication now = replication;
+    if (now != null && count > 0) {
+      now.onMemoryLost();
+    }
+    return count;
+  }
+
+  private boolean giveUp(LentRegion region) {
+    InodeId inode = region.inode();
+    BackupReplicas.Held backup = held.all().get(inode);
+    if (!region.equals(backup != null ? backup.region() : regions.get(inode))) {
+      return false;
+    }
+    region.onGivenUp();
+    if (region.slot().size() > 0 || region.slot().isDirect()) {
+      directory.onLost(inode);
+    }
+    held.drop(inode);
+    remove(inode, region, false, () -> region.drop(slots, false));
+    return true;
+  }
+
   private void depart(InodeId inode, LentRegion region, long version, Runnable end) {
     held.runUnderLock(
         () -> {
@@ -659,6 +706,7 @@ public final class LentMemory implements Regions {
       }
     }
     held.drop(inode);
+    directory.forgetLoss(inode);
     Replication now = replication;
     if (now != null) {
       now.deleted(inode);
@@ -888,6 +936,7 @@ public final class LentMemory implements Regions {
       return;
     }
     closed = true;
+    cleaners.close();
     hugePages.close();
     host.allowances().close();
     host.leftMappings().close();

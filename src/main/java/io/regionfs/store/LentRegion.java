@@ -59,6 +59,8 @@ public final class LentRegion {
   /** Null unless this is a cached replica. */
   private volatile @Nullable PieceMemory pieces;
 
+  private volatile boolean givenUp;
+
   LentRegion(InodeId inode, RegionSlot slot, RegionContext host) {
     this(inode, slot, host, new KnownAppends(host.environment()));
   }
@@ -224,11 +226,12 @@ public final class LentRegion {
       // The only direct copies are cached replicas, which no program writes.
       if ((lentSlot.direct() != null && slot.state() != Slot.IS_COPY)
           || size > most
+          || (size > 0 && memory.hasNoFile())
           || lock.refusesEverything()
           || !changes.mayBeRead()) {
         return -1;
       }
-      return host.files().readStart(inode, address, (int) size);
+      return size == 0 ? 0 : host.files().readStart(inode, address, (int) size);
     } finally {
       lock.unlockShared();
     }
@@ -271,6 +274,38 @@ public final class LentRegion {
     PieceMemory made = new PieceMemory(slot, memory, lock);
     pieces = made;
     return made;
+  }
+
+  /**
+   * A repair, move or restore fills the region. Until it holds so many bytes, each allocation needs
+   * {@linkplain CachedReplicas#requireSpare spare memory}.
+   */
+  public void fillFromSpare(long bytes) {
+    memory.fillFromSpare(bytes);
+  }
+
+  /** Gives this empty region the file of a whole cached replica, by a hard link. */
+  void link(LentRegion replica) {
+    lock.exclusiveToWrite();
+    try {
+      memory.link(replica.host.files().path(inode), replica.slot.allocatedBytes());
+      slot.growTo(replica.slot.size());
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
+  InodeId inode() {
+    return inode;
+  }
+
+  /** Whether another program has removed its file. That stays true when it is given up. */
+  public boolean hasLostFile() {
+    return givenUp || memory.hasLostFile();
+  }
+
+  void onGivenUp() {
+    givenUp = true;
   }
 
   /** Reads a range within a cached replica, without mapping it. */

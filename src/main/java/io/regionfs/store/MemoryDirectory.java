@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.OwnTmpfs;
+import io.regionfs.posix.Processes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -17,6 +18,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +59,13 @@ public final class MemoryDirectory implements AutoCloseable {
   public static final String CACHED = "cached";
 
   private final Path path;
-  private final FileChannel lockFile;
+  private volatile FileChannel lockFile;
+
+  /** Tells the lock file from one that another process has made in its place. */
+  private Object lockKey = "";
+
+  /** The files whose memory was removed under this process. They are not covered. */
+  private final Set<InodeId> lost = ConcurrentHashMap.newKeySet();
 
   private volatile long coveredAfter = NOTHING_COVERED;
 
@@ -71,20 +81,75 @@ public final class MemoryDirectory implements AutoCloseable {
    */
   @MustBeClosed
   public static MemoryDirectory lock(Path path) throws IOException {
-    Files.createDirectories(
-        path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    makePrivate(path);
     FileChannel file = tryLock(path);
     if (file == null) {
       throw new IOException("the memory directory " + path + " is in use by another mount");
     }
     MemoryDirectory directory = new MemoryDirectory(path, file);
     try {
+      directory.lockKey = directory.lockKey();
       directory.readCover();
     } catch (IOException e) {
       directory.close();
       throw e;
     }
     return directory;
+  }
+
+  private static void makePrivate(Path path) throws IOException {
+    Files.createDirectories(
+        path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+  }
+
+  private Object lockKey() throws IOException {
+    return Files.getAttribute(path.resolve(LOCK), "fileKey");
+  }
+
+  /**
+   * Makes the directory and its lock again if they were removed, and returns whether they were. One
+   * thread at a time calls this.
+   *
+   * @throws IOException also if another user has taken the name meanwhile
+   */
+  boolean renewIfRemoved() throws IOException {
+    if (Files.exists(path.resolve(LOCK)) && lockKey.equals(lockKey())) {
+      return false;
+    }
+    for (Path one : List.of(Objects.requireNonNull(path.getParent()), path)) {
+      makePrivate(one);
+      int owner = (Integer) Files.getAttribute(one, "unix:uid", LinkOption.NOFOLLOW_LINKS);
+      if (owner != Processes.ownUser() && owner != 0) {
+        throw new IOException(one + " belongs to another user");
+      }
+    }
+    FileChannel file = tryLock(path);
+    if (file == null) {
+      throw new IOException(path + " is in use by another mount");
+    }
+    close();
+    lockFile = file;
+    lockKey = lockKey();
+    return true;
+  }
+
+  /** The file's memory was removed. The next process will not know which files that concerns. */
+  void onLost(InodeId inode) {
+    lost.add(inode);
+    try {
+      lockFile.truncate(0);
+    } catch (IOException e) {
+      LOG.warn("Cannot write to {}: {}", path.resolve(LOCK), e.getMessage());
+    }
+  }
+
+  boolean isLost(InodeId inode) {
+    return lost.contains(inode);
+  }
+
+  /** The file is deleted, or this host gets its bytes again. */
+  void forgetLoss(InodeId inode) {
+    lost.remove(inode);
   }
 
   private void readCover() throws IOException {
@@ -125,7 +190,7 @@ public final class MemoryDirectory implements AutoCloseable {
 
   /** Whether a file of this home that has no region here has never had one. */
   public boolean covers(InodeId inode) {
-    return inode.value() > coveredAfter;
+    return inode.value() > coveredAfter && !isLost(inode);
   }
 
   private static @Nullable FileChannel tryLock(Path path) throws IOException {

@@ -101,13 +101,13 @@ final class PassthroughFile implements AutoCloseable {
     int flags = LibC.O_RDWR | LibC.O_NOATIME | LibC.O_CLOEXEC | create;
     long scratch = Memory.allocate(Math.max(SCRATCH_BYTES, files.pathBytes()));
     files.putPath(inode, scratch);
-    int fd = C.open(scratch, flags, 0600);
-    if (fd < 0) {
-      FsException failure = failure("open", inode);
+    try {
+      int fd = files.open(inode, create != 0, () -> C.open(scratch, flags, 0600));
+      return new PassthroughFile(inode, fd, scratch);
+    } catch (FsException e) {
       Memory.free(scratch);
-      throw failure;
+      throw e;
     }
-    return new PassthroughFile(inode, fd, scratch);
   }
 
   /**

@@ -127,8 +127,11 @@ final class PassthroughTracker {
       return false;
     }
     lentSlot.direct(null);
-    mode.leave();
-    mode.closeFile();
+    try {
+      mode.leave();
+    } finally {
+      mode.closeFile();
+    }
     return true;
   }
 

@@ -6,6 +6,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -35,6 +36,12 @@ final class RegionMemory {
   private ExtentSet extents = new ExtentSet();
   private volatile long fileBytes;
 
+  /** Once the file exists it is never made again, because its former bytes would read as zeros. */
+  private volatile boolean fileMade;
+
+  /** See {@link LentRegion#fillFromSpare}; 0 when that much was allocated. */
+  private volatile long fillBytes;
+
   /** How many bytes of the budget this region uses. */
   private long countedBytes;
 
@@ -60,6 +67,7 @@ final class RegionMemory {
    * the region was direct: then its memory is counted again before other threads know the region.
    */
   void recover() {
+    fileMade = true;
     countedBytes = Math.max(0, slot.allocatedBytes());
     host.budget().count(countedBytes);
     loaded = false;
@@ -114,7 +122,8 @@ final class RegionMemory {
    * #reload}. Nothing beyond the size may be allocated or exposed.
    */
   public PassthroughFile openExact(long size) {
-    PassthroughFile file = PassthroughFile.create(inode, host.files());
+    PassthroughFile file = fileMade ? openAsItIs() : PassthroughFile.create(inode, host.files());
+    fileMade = true;
     if (fileBytes != size) {
       cut(file, size);
     }
@@ -209,7 +218,23 @@ final class RegionMemory {
 
   /** Whether it has never held memory. Without the lock, this is only a hint. */
   boolean hasNoFile() {
-    return loaded && fileBytes == 0;
+    return !fileMade;
+  }
+
+  boolean hasLostFile() {
+    return fileMade && host.files().isMissing(inode) && fileMade; // unless it was just dropped
+  }
+
+  void fillFromSpare(long total) {
+    fillBytes = total;
+  }
+
+  /** Makes a file of the same tmpfs, which holds so much memory, that of this empty region. */
+  void link(Path file, long held) {
+    requireRoom(held);
+    host.files().link(inode, file);
+    fileMade = true;
+    load();
   }
 
   public ExtentSet extents() {
@@ -300,6 +325,7 @@ final class RegionMemory {
         gaps -> {
           long end = MappedChunk.endAround(length - 1);
           host.files().create(inode, () -> countAhead(gaps), address, length, end);
+          fileMade = true;
           fileBytes = end;
         });
   }
@@ -346,6 +372,9 @@ final class RegionMemory {
     if (!host.allowances().allows(inode, needed)) {
       throw new AllowanceNeeded(needed);
     }
+    if (fillBytes > 0) {
+      host.budget().requireSpare(gaps.bytes());
+    }
     if (!host.budget().tryReserve(gaps.bytes())) {
       throw noRoom();
     }
@@ -354,6 +383,9 @@ final class RegionMemory {
       giveMemory.accept(gaps);
       gaps.forEach(0, Long.MAX_VALUE, extents::add);
       countedBytes = extents.bytes();
+      if (countedBytes >= fillBytes) {
+        fillBytes = 0;
+      }
       changed();
       done = true;
     } finally {
@@ -391,7 +423,8 @@ final class RegionMemory {
   private void extendFile(long end) {
     if (end > fileBytes) {
       long length = MappedChunk.endAround(end - 1);
-      host.files().setLength(inode, length);
+      host.files().setLength(inode, length, !fileMade);
+      fileMade = true;
       fileBytes = length;
     }
   }
@@ -469,9 +502,10 @@ final class RegionMemory {
   }
 
   private void delete(boolean open) {
+    fileMade = false;
     host.pieces().unmapAll(mapped);
     if (open) {
-      host.files().setLength(inode, 0);
+      host.files().setLength(inode, 0, true);
     }
     host.files().delete(inode);
   }

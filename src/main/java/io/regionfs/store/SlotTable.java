@@ -11,6 +11,7 @@ import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.RegisteredMemory;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -33,7 +34,17 @@ public final class SlotTable implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(SlotTable.class);
 
   private final Fabric fabric;
-  private final int fd;
+  private final Path path;
+
+  @GuardedBy("this")
+  private int fd;
+
+  /**
+   * So many of the first chunks are <em>detached</em>: another program has removed their file.
+   * Other hosts write there at any time, so their slots reach the new file only in {@link #close}.
+   */
+  @GuardedBy("this")
+  private int detachedChunks;
 
   @GuardedBy("this")
   private final List<RegisteredMemory> chunks = new ArrayList<>();
@@ -57,7 +68,8 @@ public final class SlotTable implements AutoCloseable {
   @GuardedBy("this")
   private boolean closed;
 
-  private SlotTable(Fabric fabric, int fd) {
+  private SlotTable(Fabric fabric, Path path, int fd) {
+    this.path = path;
     this.fabric = fabric;
     this.fd = fd;
   }
@@ -65,18 +77,48 @@ public final class SlotTable implements AutoCloseable {
   /** Opens the file, making it if missing. */
   @MustBeClosed
   static SlotTable open(Path file, Fabric fabric) throws IOException {
-    int flags = LibC.O_RDWR | LibC.O_CREAT | LibC.O_CLOEXEC;
-    int fd = C.open(file.toString(), flags, 0600);
-    if (fd < 0) {
-      throw new IOException("cannot open " + file + ": errno " + LibC.errno());
-    }
-    SlotTable table = new SlotTable(fabric, fd);
+    SlotTable table = new SlotTable(fabric, file, openFile(file));
     try {
       table.mapExisting();
       return table;
     } catch (FsException e) {
       table.close();
       throw new IOException("cannot use " + file + ": " + e.getMessage(), e);
+    }
+  }
+
+  private static int openFile(Path file) throws IOException {
+    int flags = LibC.O_RDWR | LibC.O_CREAT | LibC.O_CLOEXEC;
+    int fd = C.open(file.toString(), flags, 0600);
+    if (fd < 0) {
+      throw new IOException("cannot open " + file + ": errno " + LibC.errno());
+    }
+    return fd;
+  }
+
+  /**
+   * Begins a new file for all further slots if the file was removed, and returns whether it was.
+   */
+  synchronized boolean renewIfRemoved() throws IOException {
+    if (!Files.notExists(path)) {
+      return false;
+    }
+    int renewed = openFile(path);
+    C.close(fd);
+    fd = renewed;
+    detachedChunks = chunks.size();
+    return true;
+  }
+
+  synchronized boolean hasDetachedSlots() {
+    return occupied.previousSetBit(detachedChunks * CHUNK_SLOTS - 1) >= 0;
+  }
+
+  @GuardedBy("this")
+  private void saveDetached(int chunk, long address) {
+    if (!occupied.get(chunk * CHUNK_SLOTS, (chunk + 1) * CHUNK_SLOTS).isEmpty()
+        && C.pwrite(fd, address, CHUNK_BYTES, C.lseek(fd, 0, LibC.SEEK_END)) != CHUNK_BYTES) {
+      LOG.warn("Files of this host are lost, because there is no room for {}", path);
     }
   }
 
@@ -115,9 +157,10 @@ public final class SlotTable implements AutoCloseable {
 
   private synchronized RegionSlot occupyAs(
       InodeId inode, long state, long copyNumber, Instant now) {
-    int index = occupied.nextClearBit(next);
+    int first = detachedChunks * CHUNK_SLOTS;
+    int index = occupied.nextClearBit(Math.max(first, next));
     if (index >= chunks.size() * CHUNK_SLOTS) {
-      index = occupied.nextClearBit(0);
+      index = occupied.nextClearBit(first);
     }
     if (index >= chunks.size() * CHUNK_SLOTS) {
       addChunk();
@@ -189,7 +232,7 @@ public final class SlotTable implements AutoCloseable {
   @GuardedBy("this")
   @SuppressWarnings("MustBeClosedChecker") // closed with the table
   private void addChunk() {
-    long offset = chunks.size() * CHUNK_BYTES;
+    long offset = (chunks.size() - detachedChunks) * CHUNK_BYTES;
     while (C.fallocate(fd, 0, offset, CHUNK_BYTES) != 0) {
       if (LibC.errno() != Errno.EINTR.code()) {
         throw new FsException(
@@ -218,8 +261,12 @@ public final class SlotTable implements AutoCloseable {
     closed = true;
     readable.values().forEach(RegisteredMemory::close);
     readable.clear();
-    for (RegisteredMemory chunk : chunks) {
+    for (int i = 0; i < chunks.size(); i++) {
+      RegisteredMemory chunk = chunks.get(i);
       chunk.close();
+      if (i < detachedChunks) {
+        saveDetached(i, chunk.address());
+      }
       C.munmap(chunk.address(), CHUNK_BYTES);
     }
     chunks.clear();

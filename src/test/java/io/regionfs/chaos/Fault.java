@@ -14,6 +14,8 @@ record Fault(Kind kind, String target, Duration lasts) {
     KILL("killed"),
     /** The host falls silent, and comes back without its memory and its journal. */
     POWER_OFF("without power"),
+    /** A cleaner removes the host's memory of files with copies. It excuses no error. */
+    CLEAN("without the memory of its replicated files"),
     PAUSE("paused"),
     CUT("cut off"),
     /** For less than a lease, while large appends are under way. */

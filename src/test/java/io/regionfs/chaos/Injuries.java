@@ -49,9 +49,13 @@ final class Injuries {
       long begin = System.nanoTime();
       try {
         well =
-            faults.get(0).kind() == Fault.Kind.POWER_OFF
-                ? losePower(faults.get(0))
-                : isWell(inflict(faults), Crew.ANSWER);
+            switch (faults.get(0).kind()) {
+              case POWER_OFF -> losePower(faults.get(0));
+              case CLEAN ->
+                  new Audit(cluster, processes, report).copies(round)
+                      && isWell(inflict(faults), Crew.ANSWER);
+              default -> isWell(inflict(faults), Crew.ANSWER);
+            };
       } finally {
         faults.stream()
             .filter(Fault::silencesHost)

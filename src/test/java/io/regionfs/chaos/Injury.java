@@ -69,6 +69,15 @@ final class Injury implements Callable<String> {
       case SLOW -> well(commands.cluster("slow", target));
       case FULL_DISK -> well(commands.cluster("fill", target));
       case FULL_MEMORY -> fillMemory();
+      case CLEAN ->
+          well(
+              commands.run(
+                  MINUTE,
+                  "python3",
+                  "-IS",
+                  commands.script("chaos.d/cleaner.py"),
+                  commands.cluster("pid", target).text(),
+                  another()));
       case LARGE_JOB ->
           well(
               commands.run(
@@ -122,7 +131,7 @@ final class Injury implements Callable<String> {
       case CUT, BRIEF_CUT, CUT_FIRST_LINK, CUT_SECOND_LINK, SLOW, FULL_DISK ->
           well(commands.cluster("heal", target));
       case FULL_MEMORY -> well(commands.run(MINUTE, "rm", "-f", filler()));
-      case MOVE, TRANSFER, LARGE_JOB -> {}
+      case MOVE, TRANSFER, LARGE_JOB, CLEAN -> {}
       case DRAIN -> move("drain", "--undo", "host-" + target, another());
     }
   }

@@ -24,7 +24,7 @@ final class Plan {
 
   private static final int MORE_BRIEF_MILLIS = 4500;
 
-  /** One step in so many is a loss of power. */
+  /** One step in so many is a loss of power, and about one a cleaner. */
   private static final int STEPS_PER_POWER_LOSS = 12;
 
   /** A kind that is listed twice happens twice as often. */
@@ -72,6 +72,7 @@ final class Plan {
     }
     // Early, while every host is the home of files of each place.
     opening.add(List.of(ofNode(Kind.POWER_OFF, anyHost())));
+    opening.add(List.of(ofNode(Kind.CLEAN, anyHost())));
 
     List<Kind> ofNodes = shuffled(OF_NODES);
     List<Kind> ofReplicas = shuffled(OF_REPLICAS);
@@ -106,6 +107,9 @@ final class Plan {
     if (random.nextInt(STEPS_PER_POWER_LOSS) == 0) {
       return List.of(ofNode(Kind.POWER_OFF, host));
     }
+    if (random.nextInt(STEPS_PER_POWER_LOSS) == 0) {
+      return List.of(ofNode(Kind.CLEAN, host));
+    }
     if (links > 1 && random.nextInt(3) == 0) {
       return List.of(ofNode(any(OF_LINKS), host));
     }
@@ -136,6 +140,8 @@ final class Plan {
     Duration lasts =
         switch (kind) {
           case MOVE -> Duration.ZERO;
+          case CLEAN -> Duration.ofSeconds(5); // until the host has noticed
+
           case BRIEF_CUT ->
               Duration.ofMillis(LEAST_BRIEF_MILLIS + random.nextInt(MORE_BRIEF_MILLIS));
           default -> duration();

@@ -282,6 +282,94 @@ class CachedReplicasTest {
     made.create(host(1), limited, MIB).close(host(1));
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aRestoreWaitsForSpareMemoryAndTheLastCopyServesAllHosts(boolean striped) {
+    cluster.addAll(2, 32 * MIB);
+    InodeId directory = made.directory(host(0), InodeId.ROOT);
+    if (striped) {
+      set(host(0), directory, "stripe", "2x64K");
+    }
+    ModelFile file = made.create(host(0), directory, 7 * MIB);
+    file.truncate(host(0), 8 * MIB); // a file with a hole is never linked
+    file.image = file.image.truncate(8 * MIB);
+    file.close(host(0));
+    ModelFiles.seal(host(0), file.inode);
+    cluster.addAll(1, 32 * MIB);
+    made.lookUpDirectories(host(2));
+    leaveToNode(host(1), 13 * MIB);
+    leaveToNode(host(2), 0);
+    assertThat(operator.prefetch(host(1), file)).isEmpty();
+    long before = host(1).lent().usedBytes();
+
+    host(0).kill();
+    file.check(host(2));
+    cluster.pass(Duration.ofSeconds(30));
+    file.check(host(1));
+    file.check(host(2));
+    assertThat(host(1).lent().usedBytes()).isEqualTo(before);
+
+    leaveToNode(host(1), 16 * MIB);
+    cluster.eventually(
+        () -> assertThat(operator.layout(file).hosts()).containsExactly(host(1).id()));
+    file.check(host(2));
+  }
+
+  @Test
+  void aRepairTakesOnlySpareMemory() {
+    cluster.addAll(2, 32 * MIB);
+    set(host(0), InodeId.ROOT, "replicas", "2");
+    leaveToNode(host(1), 0); // a program's own writes do not ask
+    ModelFile file = made.create(host(0), InodeId.ROOT, 8 * MIB);
+    file.close(host(0));
+    cluster.addAll(1, 32 * MIB);
+    leaveToNode(host(2), 6 * MIB);
+
+    var attempts = cluster.network.record(call -> call.request().getHome().hasMakeCopy());
+    host(0).kill();
+    cluster.awaitLeaseEnd(host(0));
+    cluster.pass(Duration.ofSeconds(20));
+    assertThat(host(2).lent().usedBytes()).isZero();
+    assertThat(attempts).hasSizeBetween(1, 10);
+    file.check(host(2));
+
+    leaveToNode(host(2), 9 * MIB);
+    cluster.eventually(
+        () -> assertThat(operator.layout(file).part(0).inSync()).contains(host(2).id()));
+  }
+
+  @Test
+  void aMoveDisplacesCachedReplicasButNoProgram() {
+    cluster.addAll(2, 32 * MIB);
+    ModelFile file = made.create(host(0), InodeId.ROOT, 8 * MIB);
+    file.close(host(0));
+    leaveToNode(host(1), 7 * MIB);
+    assertThat(operator.prefetch(host(1), made.sealed(host(0), InodeId.ROOT, 6 * MIB))).isEmpty();
+    assertThat(operator.move(file.inode, host(0), host(1))).contains("need its memory");
+
+    leaveToNode(host(1), 9 * MIB);
+    cluster.pass(Duration.ofSeconds(1));
+    assertThat(operator.move(file.inode, host(0), host(1))).isEmpty();
+    assertThat(host(1).lent().cached().status().bytes()).isZero();
+    file.check(host(0));
+  }
+
+  @Test
+  void aMoveEndsWhenAProgramGrowsMeanwhile() {
+    cluster.addAll(2, 32 * MIB);
+    ModelFile file = made.create(host(0), InodeId.ROOT, 20 * MIB);
+    file.close(host(0));
+    LentMemory target = host(1).lent();
+    target
+        .cached()
+        .watch()
+        .follow(tmpfs -> new SpareMemory(target.usedBytes() == 0 ? 30 * MIB : 0, Duration.ZERO));
+
+    assertThat(operator.move(file.inode, host(0), host(1))).contains("no room");
+    cluster.eventually(() -> assertThat(target.usedBytes()).isZero());
+    file.check(host(1));
+  }
+
   @Test
   void theOtherStripesStayReadableWhenOneIsLost() {
     cluster.addAll(3, 16 * MIB);

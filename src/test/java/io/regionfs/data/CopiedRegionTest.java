@@ -140,7 +140,7 @@ class CopiedRegionTest {
         bytes.write(region, 0, data);
         NodeId copy = homes.layout(inode).part(0).inSync().get(0);
         for (NodeId host : List.of(ONE, copy)) {
-          assertThatThrownBy(() -> former.makeCopy(inode, host, 5, other(copy)))
+          assertThatThrownBy(() -> former.makeCopy(inode, host, 5, other(copy), 0))
               .isInstanceOf(FsException.class)
               .hasMessageContaining("region " + inode + " is at node " + ONE);
         }

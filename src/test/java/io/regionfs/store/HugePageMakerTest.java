@@ -151,7 +151,7 @@ class HugePageMakerTest {
     BackingFiles own = new BackingFiles(files, true);
     ExtentSet ranges = new ExtentSet();
     ranges.add(HUGE / 2, 3L * HUGE + KernelPage.BYTES);
-    own.setLength(INODE, 4L * HUGE);
+    own.setLength(INODE, 4L * HUGE, true);
     own.reserve(INODE, ranges);
     assertThat(used()).isEqualTo(ranges.bytes());
     long address = own.map(INODE, 0, 4L * HUGE);
