@@ -16,14 +16,25 @@ public final class CacheMessages {
    * @param user with whose rights the origin is read; null: the user of the mount
    * @param share true: only the modes and ACLs within the origin decide who may read the cache
    * @param bucket null for a directory
+   * @param keepLinks true: links that lead out of the origin stay links
    */
   public record Add(
       long directory,
       String origin,
       @Nullable Long user,
       @Nullable Boolean share,
-      @Nullable BucketAccess bucket)
-      implements Json.Sparse {}
+      @Nullable BucketAccess bucket,
+      @Nullable Boolean keepLinks)
+      implements Json.Sparse {
+    public Add(
+        long directory,
+        String origin,
+        @Nullable Long user,
+        @Nullable Boolean share,
+        @Nullable BucketAccess bucket) {
+      this(directory, origin, user, share, bucket, null);
+    }
+  }
 
   /**
    * @param keys only to try the bucket; a {@link Login} has to follow

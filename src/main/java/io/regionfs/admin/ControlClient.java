@@ -1,5 +1,6 @@
 package io.regionfs.admin;
 
+import io.regionfs.posix.MountTable;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -22,6 +23,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends commands to a running node; see {@link ControlServer}. All methods throw {@link
  * CommandException} with the message of the node, or because the node does not answer in time.
+ *
+ * @param socket if it is the mount point, commands take the {@link MountChannel}
  */
 public record ControlClient(Path socket, long pid, Path mountPoint, Path stateDirectory) {
   public <R> R ask(ControlCommand<ControlCommand.Empty, R> command) {
@@ -53,6 +56,7 @@ public record ControlClient(Path socket, long pid, Path mountPoint, Path stateDi
               .formatted(pid, mountPoint, Objects.requireNonNull(e.getCause()).getMessage()),
           e);
     } catch (TimeoutException e) {
+      line.cancel(false);
       throw new CommandException(
           "process "
               + pid
@@ -76,12 +80,29 @@ public record ControlClient(Path socket, long pid, Path mountPoint, Path stateDi
    * A path in the mount as requests have it: from the mount's root, with its bytes as ISO 8859-1.
    */
   public String pathInMount(Path path) {
+    // A container may have only a subdirectory.
+    Path root = usesMount() ? MountTable.rootOf(mountPoint) : Path.of("/");
     return new String(
-        ("/" + mountPoint.relativize(path)).getBytes(StandardCharsets.UTF_8),
+        root.resolve(mountPoint.relativize(path)).toString().getBytes(StandardCharsets.UTF_8),
         StandardCharsets.ISO_8859_1);
   }
 
+  public boolean usesMount() {
+    return socket.equals(mountPoint);
+  }
+
   private void exchange(String request, CompletableFuture<String> line) {
+    try {
+      line.complete(
+          usesMount()
+              ? MountChannel.ask(MountChannel.of(mountPoint), request, () -> !line.isDone())
+              : askSocket(request));
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      line.completeExceptionally(e);
+    }
+  }
+
+  private String askSocket(String request) throws IOException {
     try (SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
       ByteBuffer bytes = ByteBuffer.wrap((request + "\n").getBytes(StandardCharsets.UTF_8));
       while (bytes.hasRemaining()) {
@@ -92,9 +113,7 @@ public record ControlClient(Path socket, long pid, Path mountPoint, Path stateDi
       if (reply == null) {
         throw new IOException("it ended");
       }
-      line.complete(reply);
-    } catch (IOException | RuntimeException e) {
-      line.completeExceptionally(e);
+      return reply;
     }
   }
 }

@@ -23,6 +23,8 @@ public record ControlCommand<Q, R>(
 
   public static final ControlCommand<Empty, NodeStatus> STATUS =
       new ControlCommand<>("status", Empty.class, NodeStatus.class, USUAL);
+  public static final ControlCommand<Empty, NodeIdentity> IDENTIFY =
+      new ControlCommand<>("identify", Empty.class, NodeIdentity.class, Duration.ofSeconds(10));
   public static final ControlCommand<Empty, Platform> PLATFORM =
       new ControlCommand<>("platform", Empty.class, Platform.class, USUAL);
   public static final ControlCommand<HostMessages.ActivityRequest, ActivityReply> ACTIVITY =

@@ -2,6 +2,7 @@ package io.regionfs.admin;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.Credentials;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.PeerCredentials;
 import io.regionfs.threads.DaemonThreads;
@@ -23,9 +24,11 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -204,7 +207,8 @@ public final class ControlServer implements AutoCloseable {
         OutputStream out = Channels.newOutputStream(client)) {
       String line = readRequest(in);
       if (!line.isEmpty()) {
-        out.write((reply(line, handlers, deadline) + "\n").getBytes(StandardCharsets.UTF_8));
+        out.write(
+            (reply(line, handlers, deadline::onCommand) + "\n").getBytes(StandardCharsets.UTF_8));
       }
     } catch (IOException e) {
       LOG.debug("a command's caller went away", e);
@@ -222,11 +226,24 @@ public final class ControlServer implements AutoCloseable {
     return line.toString();
   }
 
-  private String reply(String line, List<Handler<?, ?>> handlers, Deadline deadline) {
+  /** A second way to this server's threads, with handlers of its own. */
+  public MountChannel throughMount(List<Handler<?, ?>> handlers) {
+    return new MountChannel(
+        line -> {
+          try {
+            return CompletableFuture.supplyAsync(
+                () -> reply(line, handlers, timeout -> {}), answering);
+          } catch (RejectedExecutionException e) {
+            throw new FsException(Errno.ENXIO, "the node is ending", e);
+          }
+        });
+  }
+
+  private String reply(String line, List<Handler<?, ?>> handlers, Consumer<Duration> onCommand) {
     try {
       Map<String, @Nullable Object> request = Json.parseObject(line);
       Handler<?, ?> handler = handler(request.get("command"), handlers);
-      deadline.onCommand(handler.command.timeout());
+      onCommand.accept(handler.command.timeout());
       return Json.writeMerged(Map.of("ok", true), handler.answer(request));
     } catch (CommandException | FsException | IllegalArgumentException e) {
       return Json.write(new Failure(false, e.getMessage()));

@@ -1,5 +1,8 @@
 package io.regionfs.admin;
 
+import java.nio.file.Path;
+import java.util.List;
+
 /**
  * How the processes of a cluster are started: by hand, by {@code up}, or by Kubernetes. The
  * remedies differ. Hosts are given by their names in the cluster.
@@ -18,4 +21,14 @@ public interface Deployment {
   Remedy readLog(String host);
 
   Remedy addMemory(String host);
+
+  /** What the node needs beside its own directories. Cleaners of /tmp must spare these too. */
+  default List<Path> directories() {
+    return List.of();
+  }
+
+  /** The last known text of the file by which the cluster is ended; empty: there is none. */
+  default String plan() {
+    return "";
+  }
 }

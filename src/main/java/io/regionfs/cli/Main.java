@@ -168,10 +168,7 @@ public final class Main implements Runnable {
   }
 
   public static void main(String[] arguments) {
-    // Only the helper unblocks SIGQUIT, which the user's command should get.
-    if (arguments.length > 0 && !arguments[0].equals("run")) {
-      LaunchMechanism.avoidHelper();
-    }
+    LaunchMechanism.avoidHelper();
     HeapGrowth.limitInThisProcess();
     CommandLine program = commandLine(arguments);
     program.setErr(new EscapingWriter(program.getErr()));

@@ -62,7 +62,8 @@ public record CacheControl(
       InodeId top = new InodeId(request.directory());
       CacheMessages.BucketAccess access = request.bucket();
       if (access == null) {
-        service.add(top, request.origin(), reader, guarded);
+        service.add(
+            top, request.origin(), reader, guarded, Boolean.TRUE.equals(request.keepLinks()));
       } else {
         BucketAddress address = BucketAddress.parse(request.origin());
         BucketRecord bucket =

@@ -15,7 +15,6 @@ import io.regionfs.client.Transports;
 import io.regionfs.daemon.meta.EmbeddedMetadata;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.Checkpointer;
-import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.MountDirectory;
@@ -119,7 +118,7 @@ public final class Node implements ServingProcess {
    */
   public static Node succeed(NodeOptions options, Launch launch, boolean planned)
       throws IOException, InterruptedException {
-    Succession succession = new Succession(options, planned, runningMounts());
+    Succession succession = new Succession(options, planned, RunningMounts.forNode());
     try {
       if (planned) {
         succession.awaitHandover();
@@ -132,10 +131,6 @@ public final class Node implements ServingProcess {
       succession.failed(e);
       throw e;
     }
-  }
-
-  private static RunningMounts runningMounts() {
-    return new RunningMounts(Directories.makePrivate(Directories.ofThisProcess().runtime()));
   }
 
   /** Starts a node whose files are used by {@link #core}. It has no control socket either. */
@@ -164,7 +159,7 @@ public final class Node implements ServingProcess {
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private void open(boolean mounts) throws IOException, InterruptedException {
-    RunningMounts running = runningMounts();
+    RunningMounts running = RunningMounts.forNode();
     if (succession == null) {
       refuseIfMounted(running);
     }

@@ -1,10 +1,12 @@
 package io.regionfs.daemon;
 
 import io.micrometer.core.instrument.MeterRegistry;
+import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ControlServer;
 import io.regionfs.admin.Deployment;
 import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.MountChannel;
 import io.regionfs.admin.Platform;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
@@ -13,7 +15,9 @@ import io.regionfs.client.Session;
 import io.regionfs.client.Transports;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.PublicSockets;
+import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Credentials;
@@ -25,13 +29,16 @@ import io.regionfs.monitor.PageData;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.monitor.activity.NodeActivity;
+import io.regionfs.posix.DirectoriesInUse;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -100,10 +107,46 @@ record NodeAdministration(
       lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName()));
     }
     UserView view = view(activity, new StatusReport(parts, activity, service));
-    lifetimes.add("control", new ControlServer(parts.entry().controlSocket(), handlers(view)));
+    openToOwner(handlers(view), lifetimes);
+    keepCleanersAway(lifetimes);
     if (Processes.ownUser() == 0) {
       openToUsers(view, lifetimes);
     }
+  }
+
+  private void openToOwner(List<ControlServer.Handler<?, ?>> handlers, Lifetimes lifetimes)
+      throws IOException {
+    ControlServer server =
+        lifetimes.add("control", new ControlServer(parts.entry().controlSocket(), handlers));
+    // A restart names a program, which a container must not choose for its host.
+    List<ControlServer.Handler<?, ?>> limited =
+        new ArrayList<>(
+            List.of(refused(ControlCommand.RESTART), refused(ControlCommand.HAND_OVER)));
+    limited.addAll(handlers);
+    int user = Processes.ownUser();
+    parts
+        .mount()
+        .control()
+        .listen(MountChannel.prefix(user == 0), user, server.throughMount(limited)::answer);
+  }
+
+  private <Q, R> ControlServer.Handler<Q, R> refused(ControlCommand<Q, R> command) {
+    return on(
+        command,
+        request -> {
+          throw new CommandException(
+              "a restart needs the node's socket %s: run this outside of any container, or mount again if that file is gone"
+                  .formatted(parts.entry().controlSocket()));
+        });
+  }
+
+  private void keepCleanersAway(Lifetimes lifetimes) {
+    RunningMounts.Entry own = parts.entry();
+    List<Path> needed = new ArrayList<>(deployment.directories());
+    needed.addAll(
+        List.of(
+            own.stateDirectory(), own.memoryDirectory(), own.controlSocket().resolveSibling("")));
+    lifetimes.add("marks for cleaners", new DirectoriesInUse(needed));
   }
 
   /** The mount works without this socket, as it must for root of a user namespace. */
@@ -183,6 +226,7 @@ record NodeAdministration(
     ReplicaControl cached = view.cached();
     return List.of(
         on(ControlCommand.STATUS, unused -> status.now()),
+        on(ControlCommand.IDENTIFY, unused -> MountedNodes.identity(parts.entry(), deployment)),
         on(ControlCommand.PLATFORM, unused -> Platform.of(status.now())),
         on(ControlCommand.ACTIVITY, activity::now),
         on(

@@ -3,6 +3,7 @@ package io.regionfs.daemon;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Listening;
+import io.regionfs.client.PortClaim;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
@@ -11,6 +12,7 @@ import io.regionfs.verbs.FabricListener;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.Optional;
 
 /**
  * A node's two listening ports: one for calls, and the next one for one-sided access to its memory.
@@ -34,9 +36,10 @@ record Ports(RpcServer calls, FabricListener memory) implements AutoCloseable {
     IOException last = new IOException("no free port");
     for (int i = 0; i < MOST_TRIED; i++) {
       int tried = Addresses.DEFAULT_PORT + 2 * i;
-      if (Addresses.pairIsFree(address, tried)) {
-        try {
-          return openPair(transport, fabric, address, tried, handler);
+      Optional<PortClaim> free = PortClaim.of(address, tried);
+      if (free.isPresent()) {
+        try (PortClaim claim = free.get()) {
+          return openPair(transport, fabric, address, claim.port(), handler);
         } catch (IOException e) {
           last = e; // taken meanwhile
         }

@@ -15,11 +15,11 @@ public record Finding(String check, Verdict verdict, String found, String advice
     FAIL
   }
 
-  static Finding ok(String check, String found) {
+  public static Finding ok(String check, String found) {
     return new Finding(check, Verdict.OK, found, "");
   }
 
-  static Finding warn(String check, String found, String advice) {
+  public static Finding warn(String check, String found, String advice) {
     return new Finding(check, Verdict.WARN, found, advice);
   }
 

@@ -1,6 +1,7 @@
 package io.regionfs.doctor;
 
 import io.regionfs.doctor.Finding.Verdict;
+import io.regionfs.posix.Fusermount;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -10,7 +11,6 @@ import java.util.Optional;
 
 /** Checks what a FUSE mount needs: the device, the library and fusermount. */
 record FuseChecks(ExaminedMachine machine) {
-  private static final int SET_USER_ID = 04000;
 
   List<Finding> examine() {
     return List.of(device(), library(), fusermount());
@@ -55,22 +55,17 @@ record FuseChecks(ExaminedMachine machine) {
           "start the container with --cap-add SYS_ADMIN; after unshare -r: unshare -rm");
     }
     Verdict without = machine.mayMount() ? Verdict.WARN : Verdict.FAIL;
-    Optional<Path> program = machine.onPath("fusermount").or(() -> machine.onPath("fusermount3"));
+    Optional<Path> program = Fusermount.find(machine.root(), machine.environment());
     if (program.isEmpty()) {
       return new Finding(
           "fusermount", without, "not on the PATH", "apt-get install fuse3 (only users need it)");
     }
-    try {
-      Object mode = Files.getAttribute(program.get(), "unix:mode");
-      if ((((Integer) mode) & SET_USER_ID) == 0) {
-        return new Finding(
-            "fusermount",
-            without,
-            program.get() + " is not set-user-id: only root can mount",
-            "as root: chmod u+s " + program.get());
-      }
-    } catch (IOException e) {
-      return new Finding("fusermount", without, program.get() + ": " + e.getMessage(), "");
+    if (!Fusermount.isPrivileged(program.get())) {
+      return new Finding(
+          "fusermount",
+          without,
+          program.get() + " is not set-user-id: only root can mount",
+          "as root: install the system's fuse3, or chmod u+s its fusermount");
     }
     if (!Files.exists(machine.path("etc/mtab"))) {
       return new Finding(

@@ -1,11 +1,13 @@
 package io.regionfs.doctor;
 
 import io.regionfs.client.Addresses;
+import io.regionfs.client.PortClaim;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -20,7 +22,9 @@ record NetworkChecks(ExaminedMachine machine) {
   private static Finding ports() {
     int port = Addresses.DEFAULT_PORT;
     String pair = port + " and " + (port + 1) + " on 127.0.0.1";
-    return Addresses.pairIsFree(InetAddress.getLoopbackAddress(), port)
+    Optional<PortClaim> free = PortClaim.of(InetAddress.getLoopbackAddress(), port);
+    free.ifPresent(PortClaim::close);
+    return free.isPresent()
         ? Finding.ok("ports", pair + " are free")
         : Finding.ok("ports", pair + " are in use: a mount will choose free ports");
   }

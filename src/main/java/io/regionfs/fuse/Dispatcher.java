@@ -110,6 +110,10 @@ final class Dispatcher implements AutoCloseable {
     return changes;
   }
 
+  ControlAttributes control() {
+    return xattrs.control();
+  }
+
   /** Serves the request and sends its reply. Never throws. */
   void serve(Request in, Reply out) {
     if (in.length() < Header.BYTES) {

@@ -375,6 +375,10 @@ public final class FuseMount implements AutoCloseable {
     return service.changes();
   }
 
+  public ControlAttributes control() {
+    return service.control();
+  }
+
   /** Threads that serve it now. */
   public int threads() {
     return requestLoop.threads();

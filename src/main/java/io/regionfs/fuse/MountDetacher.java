@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+import io.regionfs.posix.Fusermount;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.io.InputStream;
@@ -35,7 +36,7 @@ final class MountDetacher {
   }
 
   private static void fusermount(Path mountPoint) throws IOException {
-    List<String> command = List.of("fusermount", "-u", "-z", "--", mountPoint.toString());
+    List<String> command = List.of(Fusermount.program(), "-u", "-z", "--", mountPoint.toString());
     Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     try (InputStream said = process.getInputStream()) {
       if (!process.waitFor(FUSERMOUNT_SECONDS, TimeUnit.SECONDS)) {

@@ -68,6 +68,10 @@ public final class RequestService implements RequestHandler {
     return dispatcher.changes();
   }
 
+  ControlAttributes control() {
+    return dispatcher.control();
+  }
+
   /** Programs can use the mount from now on. */
   void mountedAt(Path mountPoint) {
     caches.mountedAt(mountPoint);

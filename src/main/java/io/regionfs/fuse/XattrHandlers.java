@@ -30,6 +30,7 @@ final class XattrHandlers {
   private final FileSystem fileSystem;
   private final KernelCaches caches;
   private final FailedWrites failedWrites;
+  private final ControlAttributes control = new ControlAttributes();
 
   XattrHandlers(FileSystem fileSystem, KernelCaches caches, FailedWrites failedWrites) {
     this.failedWrites = failedWrites;
@@ -83,6 +84,10 @@ final class XattrHandlers {
     return new String(name, StandardCharsets.ISO_8859_1).startsWith(ACL_PREFIX);
   }
 
+  ControlAttributes control() {
+    return control;
+  }
+
   void getxattr(Request in, Reply out) {
     byte[] name = in.string(GetXattr.NAME);
     if (isAcl(name)) {
@@ -90,7 +95,8 @@ final class XattrHandlers {
     } else if (Arrays.equals(name, CAPABILITIES)) {
       failedWrites.onCapabilitiesAsked(in);
     }
-    send(out, fileSystem.xattr(in.node(), name), in.int32(GetXattr.SIZE));
+    byte[] answer = control.answer(in, name);
+    send(out, answer != null ? answer : fileSystem.xattr(in.node(), name), in.int32(GetXattr.SIZE));
   }
 
   void listxattr(Request in, Reply out) {

@@ -7,10 +7,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps symbolic links within a cache. A link's target becomes some ".." that stay below the top,
- * followed by names only. All links of the cache have that form, so no chain of them leads out.
+ * followed by names only. Unless the cache keeps the other links too, no chain of them leads out.
  */
 final class LinkTargets {
   private LinkTargets() {}
+
+  /**
+   * The target for a link that may lead out of the origin. A relative one still starts at the
+   * origin.
+   */
+  static String asAtOrigin(String origin, String directory, String target) {
+    return target.startsWith("/")
+        ? target
+        : "/" + String.join("/", OriginDirectory.names(origin + "/" + directory + "/" + target));
+  }
 
   /**
    * The target in the cache; null if the link may lead out of the origin.

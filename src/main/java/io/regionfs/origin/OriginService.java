@@ -114,13 +114,16 @@ public final class OriginService implements RpcHandler, AutoCloseable {
    *
    * @param origin absolute, without symbolic links
    * @param guarded as in {@link CacheRecord}
+   * @param keepsLinks likewise
    */
-  public void add(InodeId directory, String origin, Credentials reader, boolean guarded) {
+  public void add(
+      InodeId directory, String origin, Credentials reader, boolean guarded, boolean keepsLinks) {
     Path path = Path.of(origin);
     if (!path.isAbsolute() || !path.normalize().equals(path)) {
       throw new FsException(Errno.EINVAL, "the origin needs an absolute path without '..'");
     }
-    CacheRecord.Builder cache = newRecord(directory, origin, reader).setGuarded(guarded);
+    CacheRecord.Builder cache =
+        newRecord(directory, origin, reader).setGuarded(guarded).setKeepsLinks(keepsLinks);
     CompletableFuture<OriginMount> mount =
         CompletableFuture.supplyAsync(() -> mountOf(cache.build()), forPrograms);
     try {

@@ -326,8 +326,12 @@ final class TreeImport {
       return null;
     }
     String target = LinkTargets.within(origin.absolute(""), directory, found.target());
+    if (target == null && cache.getKeepsLinks()) {
+      target = LinkTargets.asAtOrigin(origin.absolute(""), directory, found.target());
+    }
     if (target == null || target.length() > MOST_PATH_BYTES) {
-      leftOut(path, "the link may lead out of the origin");
+      leftOut(
+          path, "the link may lead out of the origin ('cache add --keep-links' keeps such links)");
       return null;
     }
     return found.entry(name, FileType.SYMLINK).setTarget(CacheTree.bytes(target));

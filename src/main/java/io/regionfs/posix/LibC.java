@@ -87,6 +87,8 @@ public interface LibC {
 
   int close(int fd);
 
+  int flock(int fd, int operation);
+
   int unlink(long path);
 
   int fstatfs(int fd, long answer);

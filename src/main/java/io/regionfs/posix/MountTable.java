@@ -18,6 +18,7 @@ public record MountTable(List<Mount> mounts) {
 
   private static final Path MOUNTINFO = Path.of("/proc/self/mountinfo");
   private static final int DEVICE_FIELD = 2;
+  private static final int ROOT_FIELD = 3;
   private static final int MOUNT_POINT_FIELD = 4;
 
   public MountTable {
@@ -35,6 +36,10 @@ public record MountTable(List<Mount> mounts) {
   public record Mount(String device, Path mountPoint, String type, String source, String options) {
     public boolean isRegionFs() {
       return type.equals(REGIONFS);
+    }
+
+    public boolean hasOption(String option) {
+      return ("," + options + ",").contains("," + option + ",");
     }
 
     /** Empty if this is not a line of the table. */
@@ -57,8 +62,21 @@ public record MountTable(List<Mount> mounts) {
   }
 
   public static MountTable now() {
+    return parse(read());
+  }
+
+  /** Which directory of its filesystem the topmost mount at this path shows. */
+  public static Path rootOf(Path mountPoint) {
+    return read()
+        .lines()
+        .filter(line -> parse(line).contains(mountPoint))
+        .map(line -> Path.of(unescape(line.split(" ", -1)[ROOT_FIELD])))
+        .reduce(Path.of("/"), (below, above) -> above);
+  }
+
+  private static String read() {
     try {
-      return parse(Files.readString(MOUNTINFO, StandardCharsets.ISO_8859_1));
+      return Files.readString(MOUNTINFO, StandardCharsets.ISO_8859_1);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

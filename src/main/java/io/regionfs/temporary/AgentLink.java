@@ -22,14 +22,22 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The connection to one host's agent. It has a thread that reads and one that writes, so no method
  * blocks on a host that hangs. {@link Agents} has the deadlines.
  */
 final class AgentLink {
-  private static final int ERROR_BYTES = 2048;
-  private static final int ERROR_LINES = 2;
+  private static final int ERROR_BYTES = 16 << 10;
+  private static final int ERROR_LINES = 3;
+
+  /** Lines of ssh and Java that never give a reason. */
+  private static final Pattern NOISE =
+      Pattern.compile(
+          "|Warning: Permanently added.*|(NOTE: )?Picked up \\w+: .*|at \\S+\\(.*\\)|\\.\\.\\. \\d+ more|#");
 
   private interface Output {
     void to(OutputStream out) throws IOException;
@@ -135,6 +143,7 @@ final class AgentLink {
 
   private void read() {
     String reason;
+    String printed = ""; // the JVM reports a failed start or a crash on stdout
     try (errors;
         BufferedReader lines = process.inputReader(StandardCharsets.UTF_8)) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
@@ -142,9 +151,12 @@ final class AgentLink {
         if (start >= 0) {
           String json = line.substring(start + AgentCall.PREFIX.length());
           hear(Json.convert(Json.parseObject(json), AgentCall.Message.class));
+          printed = "";
+        } else if (printed.length() < ERROR_BYTES) {
+          printed += line + "\n";
         }
       }
-      reason = whyEnded();
+      reason = whyEnded(printed);
     } catch (IOException | InterruptedException | IllegalArgumentException e) {
       reason = "the connection has failed: " + e.getMessage();
       write(OutputStream::close);
@@ -190,22 +202,28 @@ final class AgentLink {
     }
   }
 
-  /** The last lines of stderr, and a cure. */
-  private String whyEnded() throws IOException, InterruptedException {
+  /** The last lines of stdout and stderr, and a cure. */
+  private String whyEnded(String printed) throws IOException, InterruptedException {
     String advice = process.waitFor(5, TimeUnit.SECONDS) ? cure.apply(process.exitValue()) : "";
     byte[] tail = new byte[(int) Math.min(ERROR_BYTES, errors.length())];
     errors.seek(errors.length() - tail.length);
     errors.readFully(tail);
-    List<String> lines =
-        new String(tail, StandardCharsets.UTF_8)
-            .lines()
-            .map(line -> line.strip().replaceFirst("^regionfs: ", "").replaceFirst("\\.$", ""))
-            .filter(line -> !line.isEmpty() && !line.startsWith("Warning: Permanently added"))
-            .toList();
     String said =
-        String.join("; ", lines.subList(Math.max(0, lines.size() - ERROR_LINES), lines.size()));
-    return (said.isEmpty() ? "the connection has ended" : said)
-        + (advice.isEmpty() ? "" : ": " + advice);
+        Stream.concat(lastLines(printed), lastLines(new String(tail, StandardCharsets.UTF_8)))
+            .collect(Collectors.joining("; "));
+    String ended =
+        "the connection has ended"
+            + (process.isAlive() ? "" : " with exit code " + process.exitValue());
+    return (said.isEmpty() ? ended : said) + (advice.isEmpty() ? "" : ": " + advice);
+  }
+
+  private static Stream<String> lastLines(String text) {
+    List<String> lines =
+        text.lines()
+            .map(line -> line.strip().replaceFirst("^regionfs: ", "").replaceFirst("\\.$", ""))
+            .filter(NOISE.asMatchPredicate().negate())
+            .toList();
+    return lines.stream().skip(Math.max(0, lines.size() - ERROR_LINES));
   }
 
   /**

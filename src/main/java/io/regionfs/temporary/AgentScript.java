@@ -116,7 +116,7 @@ final class AgentScript {
   }
 
   /** Not {@code ShellWords}: dash does not know its form for control characters. */
-  private static String quote(String text) {
+  static String quote(String text) {
     return "'" + text.replace("'", "'\\''") + "'";
   }
 }

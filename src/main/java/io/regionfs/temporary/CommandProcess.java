@@ -1,17 +1,17 @@
 package io.regionfs.temporary;
 
+import io.regionfs.posix.Inheritance;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountUsers;
 import io.regionfs.posix.Processes;
+import io.regionfs.posix.SpawnedProcess;
 import io.regionfs.temporary.agent.AgentCall;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -19,9 +19,9 @@ import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The user's command of {@code run}. It has the terminal and the environment of the caller, and
- * none of its processes outlives it. If {@code run} is killed, a shell notices the end of a pipe
- * and ends the processes that it was last told of.
+ * The user's command of {@code run}. It has all that the caller has passed on, and none of its
+ * processes outlives it. If {@code run} is killed, a shell notices the end of a pipe and ends the
+ * processes that it was last told of.
  */
 public final class CommandProcess {
   /** For children that are about to end, such as the gzip of a process substitution. */
@@ -32,9 +32,6 @@ public final class CommandProcess {
   private static final String WATCHDOG =
       "trap '' USR1 USR2; while read -r line; do [ \"$line\" != done ] || exit; last=$line; done; exec \"$@\" $last";
 
-  /** The launcher changes these variables for Java, and passes the caller's under this prefix. */
-  private static final String CALLERS = "REGIONFS_CALLER_";
-
   /** Batch systems warn with these. They are the same on all supported processors. */
   private static final Map<String, Integer> FORWARDED = Map.of("USR1", 10, "USR2", 12);
 
@@ -42,7 +39,7 @@ public final class CommandProcess {
   private final JobEnd jobEnd;
   private final Duration grace;
   private final AtomicInteger ctrlCs = new AtomicInteger();
-  private volatile @Nullable Process running;
+  private volatile @Nullable SpawnedProcess running;
   private boolean wasSignalled;
 
   /**
@@ -72,9 +69,9 @@ public final class CommandProcess {
 
   private void forward(int signal) {
     jobEnd.onWarning();
-    Process process = running;
-    if (process != null && process.isAlive()) {
-      LibC.INSTANCE.kill((int) process.pid(), signal);
+    SpawnedProcess process = running;
+    if (process != null && !process.exitCode().isDone()) {
+      LibC.INSTANCE.kill(process.pid(), signal);
     }
   }
 
@@ -94,12 +91,12 @@ public final class CommandProcess {
           new AgentCall.Watchdog(
               shell.pid(), Processes.startOf(shell.pid()), jobEnd.mountTime().toMillis());
       var unused = agents.each("starting the command", hosts, AgentCall.OUTLAST, host -> known);
-      Process process = tree.start(builder(command, variables));
+      SpawnedProcess process = tree.start(command, Inheritance.ofLauncher().with(variables));
       running = process;
       try {
         do {
           tell(watchdog, CommandTree.text(tree.roots()));
-        } while (!process.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS));
+        } while (!process.awaitEnd(LOOK_MILLIS));
         reportLeftovers(tree);
       } catch (InterruptedException e) {
         running = null; // a signal: the command ends now
@@ -111,7 +108,7 @@ public final class CommandProcess {
         end(tree); // there is only one interrupt, and it asks for just this
       }
       tell(watchdog, "done");
-      return process.onExit().join().exitValue();
+      return process.exitCode().join();
     } finally {
       dismiss(watchdog);
     }
@@ -183,21 +180,6 @@ public final class CommandProcess {
           "ending what the command has left running: %s. A script waits for its children with 'wait'"
               .formatted(MountUsers.text(left)));
     }
-  }
-
-  private static ProcessBuilder builder(List<String> command, Map<String, String> variables) {
-    // The shell says why a command cannot be run, and has the usual exit codes for that.
-    List<String> words = new ArrayList<>(List.of("/bin/sh", "-c", "exec \"$@\"", "regionfs run"));
-    words.addAll(command);
-    ProcessBuilder builder = new ProcessBuilder(words).inheritIO();
-    Map<String, String> environment = builder.environment();
-    for (String name : List.of("LC_ALL", "LD_LIBRARY_PATH", "_JAVA_SR_SIGNUM")) {
-      String callers = environment.remove(CALLERS + name);
-      environment.compute(
-          name, (key, own) -> callers == null || callers.isEmpty() ? null : callers);
-    }
-    environment.putAll(variables);
-    return builder;
   }
 
   private static void tell(OutputStream watchdog, String line) {

@@ -2,7 +2,9 @@ package io.regionfs.temporary;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.daemon.Launch;
+import io.regionfs.posix.Inheritance;
 import io.regionfs.posix.Processes;
+import io.regionfs.posix.SpawnedProcess;
 import io.regionfs.posix.ThisProcess;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -34,8 +36,8 @@ public final class CommandTree implements AutoCloseable {
     ThisProcess.adoptOrphans(true);
   }
 
-  Process start(ProcessBuilder builder) throws IOException {
-    Process process = builder.start();
+  SpawnedProcess start(List<String> words, Inheritance inherited) throws IOException {
+    SpawnedProcess process = SpawnedProcess.start(words, inherited);
     command = process.pid();
     return process;
   }
@@ -47,7 +49,7 @@ public final class CommandTree implements AutoCloseable {
       if (others.contains(child)) {
         continue;
       }
-      if (child.pid() != command) { // whose exit code Java collects
+      if (child.pid() != command) { // whose exit code its own thread collects
         ThisProcess.collectIfEnded(child.pid());
       }
       // After a crash of this host's node, its successor is an orphan too.

@@ -2,6 +2,7 @@ package io.regionfs.temporary;
 
 import io.regionfs.client.Addresses;
 import io.regionfs.posix.ShellWords;
+import io.regionfs.temporary.agent.Slurm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -81,9 +82,9 @@ public record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) 
   private List<String> wayTo(String host, boolean terminal) throws IOException {
     List<String> words = new ArrayList<>();
     if (!jobOf(host).isEmpty()) {
-      // With --overlap the step takes no processors, memory or GPUs away from the job's other
-      // steps.
-      words.addAll(List.of("srun", "--overlap", "--whole", "--nodes=1", "--ntasks=1"));
+      words.add("srun");
+      words.addAll(Slurm.sharingOptions());
+      words.addAll(List.of("--nodes=1", "--ntasks=1"));
       words.addAll(List.of("--ntasks-per-node=1", "--cpu-bind=none", "--mpi=none", "--chdir=/"));
       words.addAll(List.of("--export=ALL", "--job-name=regionfs", "--nodelist=" + host));
       // A step inherits the job's request for GPUs, which a single host may not satisfy.

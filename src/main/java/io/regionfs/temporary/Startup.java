@@ -70,7 +70,7 @@ public final class Startup {
     this.mountPoint = hosts.mountPoint();
     this.options = options;
     this.outlives = outlives;
-    this.leavesStep = outlives && hosts.leavesStep();
+    this.leavesStep = hosts.leavesStep();
     List<String> named = hosts.named();
     List<String> chosen = named.isEmpty() ? hosts.job().hosts() : named;
     boolean inJob = !chosen.isEmpty() && hosts.jobOfSteps().hosts().containsAll(chosen);
@@ -162,6 +162,9 @@ public final class Startup {
         forget(agents, emptied.get(0), emptied);
       }
       exchangeFiles(agents, hosts, added);
+      if (!outlives || !job.id().isEmpty()) {
+        StepNamespaces.checkMount(mountPoint, hosts, !job.id().isEmpty());
+      }
     } catch (CommandException e) {
       if (running.isPresent()) {
         agents.release(added);

@@ -2,6 +2,7 @@ package io.regionfs.temporary;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Deployment;
+import io.regionfs.admin.Json;
 import io.regionfs.admin.ManualDeployment;
 import io.regionfs.admin.Remedy;
 import io.regionfs.daemon.Launch;
@@ -11,7 +12,9 @@ import io.regionfs.temporary.agent.WorkDirectory;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 
 /**
@@ -20,13 +23,20 @@ import java.util.stream.Stream;
  *
  * @param state the node's state directory
  * @param byHand has the remedies for hosts that {@code up} has not started
+ * @param lastPlan outlasts a cleaning of /tmp
  */
-public record UpDeployment(Path state, Deployment byHand) implements Deployment {
+public record UpDeployment(Path state, Deployment byHand, AtomicReference<ClusterPlan> lastPlan)
+    implements Deployment {
   /** Empty if {@code up} has not started the node with this state directory. */
   public static Optional<UpDeployment> of(Path state) {
     // The host of up knows the mount point only as it was typed, with its symbolic links.
     return planOf(state)
-        .map(plan -> new UpDeployment(state, new ManualDeployment(Path.of(plan.mountPoint()))));
+        .map(
+            plan ->
+                new UpDeployment(
+                    state,
+                    new ManualDeployment(Path.of(plan.mountPoint())),
+                    new AtomicReference<>(plan)));
   }
 
   static Optional<ClusterPlan> planOf(Path state) {
@@ -49,6 +59,17 @@ public record UpDeployment(Path state, Deployment byHand) implements Deployment 
     return plan.hosts().stream()
         .filter(host -> WorkDirectory.ofMember(plan, host).node().equals(state))
         .toList();
+  }
+
+  @Override
+  public List<Path> directories() {
+    return List.of(Objects.requireNonNull(state.getParent()));
+  }
+
+  @Override
+  public String plan() {
+    planOf(state).ifPresent(lastPlan::set);
+    return Json.write(Objects.requireNonNull(lastPlan.get()));
   }
 
   @Override

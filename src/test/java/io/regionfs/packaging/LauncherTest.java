@@ -166,6 +166,24 @@ class LauncherTest {
     assertThat(launch("mount -f", home)).contains("lib/runtime/bin/java ", CACHE);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"})
+  void optionsOfTheSiteStayUnlessTheyWouldStopJava(String name) throws Exception {
+    write("lib/runtime/bin/java", "#!/bin/sh\necho $" + name + "\n");
+    assertThat(
+            launch(
+                "status",
+                name
+                    + "=-XX:+UseG1GC -Xms8g -Dhttps.proxyHost=p -Xmx32m -Djava.io.tmpdir=/proc/none -Xmx16g -Xss200k"))
+        .isEqualTo("-Dhttps.proxyHost=p -Xmx16g\n");
+  }
+
+  @Test
+  void theCallersCollectorReplacesOurs() throws Exception {
+    assertThat(launch("status")).contains("UseSerialGC");
+    assertThat(launch("status", "REGIONFS_JAVA_OPTS=-XX:+UseG1GC")).doesNotContain("UseSerialGC");
+  }
+
   @Test
   void theCallersOptionsHavePrecedence() throws Exception {
     assertThat(launch("mount -f", "REGIONFS_JAVA_OPTS=" + C2))

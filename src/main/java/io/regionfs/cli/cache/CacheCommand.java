@@ -76,8 +76,8 @@ public final class CacheCommand implements Runnable {
       description = {
         "Show the tree of a directory or bucket, read-only, on all hosts.",
         "%nNo file is loaded yet. The origin is read with your permissions, by every host that has it"
-            + " mounted at the same path. Links that lead out of it are left out, as are devices,"
-            + " FIFOs and sockets.",
+            + " mounted at the same path. Devices, FIFOs and sockets are left out, and by default"
+            + " links that lead out of it.",
         "%nA bucket is read with your AWS credentials, which only this host needs. Only you can read"
             + " its cache, unless you give --share.%n"
       },
@@ -98,6 +98,12 @@ public final class CacheCommand implements Runnable {
                   "Admit users by the modes and ACLs within the origin alone, even if a directory"
                       + " above it or its server refuses them. For a bucket: admit all users.")
           boolean share,
+      @Option(
+              names = "--keep-links",
+              description =
+                  "Keep symbolic links that lead out of the origin, such as the python of a venv. A program"
+                      + " follows them on its own host, with its own permissions.")
+          boolean keepLinks,
       @Mixin BucketOptions bucket,
       @Mixin JsonOption json,
       @Parameters(
@@ -108,6 +114,9 @@ public final class CacheCommand implements Runnable {
           Path directory)
       throws IOException {
     if (BucketAddress.isOne(origin)) {
+      if (keepLinks) {
+        throw wrongAdd("a bucket has no links: leave out --keep-links");
+      }
       if (user != null) {
         throw wrongAdd(
             "a bucket is read with the keys of whoever adds it: run this as that user, without --user");
@@ -127,17 +136,32 @@ public final class CacheCommand implements Runnable {
     MountedPath top =
         begin(
             directory,
-            inode -> new CacheMessages.Add(inode, real.toString(), uid, share ? true : null, null));
+            inode ->
+                new CacheMessages.Add(
+                    inode,
+                    real.toString(),
+                    uid,
+                    share ? true : null,
+                    null,
+                    keepLinks ? true : null));
     CacheRefresh refresh = new CacheRefresh(commandLine(), top);
     CacheMessages.Import done = refresh.await();
+    if (keepLinks
+        && done.remarks().stream().anyMatch(remark -> remark.endsWith("lead out of the origin"))) {
+      commandLine()
+          .getErr()
+          .println("a node of 0.7.0 has ignored --keep-links: upgrade it, and add the cache again");
+    }
     Path whole =
-        done.leftOut() == 0 || done.failed() > 0 ? real : LinkedFiles.directoryWithTargets(real);
+        keepLinks || done.leftOut() == 0 || done.failed() > 0
+            ? real
+            : LinkedFiles.directoryWithTargets(real);
     if (!whole.equals(real)) {
       String cure =
           TerminalText.escape(
               "symbolic links lead to files outside of "
                   + origin
-                  + ": "
+                  + ": keep them as links with --keep-links, or "
                   + (whole.getNameCount() < 2
                       ? "copy them with 'cp -rL'"
                       : "to find them in %s, add the directory above instead: %s"

@@ -9,10 +9,11 @@ import io.regionfs.client.Addresses;
 import io.regionfs.doctor.Doctor;
 import io.regionfs.doctor.FabricCheck;
 import io.regionfs.doctor.Finding;
+import io.regionfs.temporary.StepNamespaces;
 import io.regionfs.verbs.disni.FabricRequest;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
-import java.net.SocketException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -53,13 +54,14 @@ public final class DoctorCommand implements Callable<Integer> {
   private boolean json;
 
   @Override
-  public Integer call() throws SocketException {
+  public Integer call() throws IOException, InterruptedException {
     FabricRequest request = fabric.request();
     InetSocketAddress address = address();
     List<Finding> findings = new ArrayList<>(Doctor.ofThisMachine().examine());
     if (address != null || request.insists()) {
       findings.addAll(FabricCheck.examine(request, address));
     }
+    StepNamespaces.examine().ifPresent(findings::add);
     findings.add(SecretCheck.examine(fabric, address));
     boolean failed = findings.stream().anyMatch(f -> f.verdict() == Finding.Verdict.FAIL);
     if (spec != null) {

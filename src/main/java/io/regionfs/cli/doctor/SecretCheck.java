@@ -6,7 +6,6 @@ import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.tls.Encryption;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.daemon.OpenPorts;
-import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.doctor.Finding;
 import io.regionfs.doctor.Finding.Verdict;
@@ -43,11 +42,10 @@ final class SecretCheck {
       return open(listen.getAddress().getHostAddress());
     }
     List<Path> open =
-        new RunningMounts(Directories.ofThisProcess().runtime())
-            .all().stream()
-                .filter(node -> node.isRunning() && isOpen(node))
-                .map(RunningMounts.Entry::mountPoint)
-                .toList();
+        RunningMounts.ofThisUser().all().stream()
+            .filter(node -> node.isRunning() && isOpen(node))
+            .map(RunningMounts.Entry::mountPoint)
+            .toList();
     if (!open.isEmpty()) {
       return open("the ports of " + open.get(0));
     }

@@ -2,6 +2,7 @@ package io.regionfs.cli.lookup;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ShellWords;
@@ -22,14 +23,14 @@ public final class ChosenMount {
    * @param directory in the mount; null: the only mount
    */
   public static RunningMounts.Entry of(@Nullable Path directory) {
-    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
+    RunningMounts running = RunningMounts.ofThisUser();
     return directory == null ? only(running) : at(running, directory);
   }
 
   public static RunningMounts.Entry at(RunningMounts running, Path directory) {
     Path mountPoint = Directories.mountPoint(directory, MountTable.now());
-    RunningMounts.Entry node =
-        running.at(mountPoint).or(() -> running.above(mountPoint)).orElse(null);
+    MountedNodes nodes = new MountedNodes(running);
+    RunningMounts.Entry node = nodes.at(mountPoint).or(() -> nodes.above(mountPoint)).orElse(null);
     if (node == null) {
       return RootsMounts.above(mountPoint);
     }
@@ -71,7 +72,7 @@ public final class ChosenMount {
 
   static RunningMounts.Entry only(RunningMounts running) {
     List<RunningMounts.Entry> alive =
-        running.all().stream().filter(RunningMounts.Entry::isRunning).toList();
+        new MountedNodes(running).all().stream().filter(RunningMounts.Entry::isRunning).toList();
     if (alive.isEmpty() && !running.all().isEmpty()) {
       return at(running, running.all().get(0).mountPoint()); // says that it was killed
     }

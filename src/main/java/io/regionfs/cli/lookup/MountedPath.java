@@ -4,6 +4,7 @@ import io.regionfs.admin.Blocked;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.TreeWalk;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.meta.Metadata;
 import io.regionfs.posix.FilesAt;
@@ -42,9 +43,7 @@ public record MountedPath(RunningMounts.Entry node, Path path) {
   }
 
   public static RunningMounts.Entry nodeAbove(Path real) {
-    return new RunningMounts(Directories.ofThisProcess().runtime())
-        .above(real)
-        .orElseGet(() -> RootsMounts.above(real));
+    return MountedNodes.ofThisUser().above(real).orElseGet(() -> RootsMounts.above(real));
   }
 
   private static CommandException failure(Path path, IOException e) {

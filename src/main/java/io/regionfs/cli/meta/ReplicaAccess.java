@@ -9,7 +9,7 @@ import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.RpcTransports;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataClientOptions;
@@ -121,8 +121,9 @@ final class ReplicaAccess {
   }
 
   private List<InetSocketAddress> ofMount(@Nullable Path mount) {
-    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
-    if (mount == null && running.all().stream().noneMatch(RunningMounts.Entry::isRunning)) {
+
+    if (mount == null
+        && MountedNodes.ofThisUser().all().stream().noneMatch(RunningMounts.Entry::isRunning)) {
       throw new CommandException("give --meta, or a mount: no RegionFS is mounted by this user");
     }
     HostMessages.ServiceAccess reply = ChosenMount.of(mount).control().ask(ControlCommand.REPLICAS);

@@ -289,9 +289,9 @@ public final class MountCommand implements Callable<Integer> {
             first ? ProcessHandle.current().pid() : waiter,
             Deployments.of(node));
     if (first && node.flags().restart()) {
-      Path runtime = Directories.makePrivate(Directories.ofThisProcess().runtime());
+
       Waiter.become(
-          new RunningMounts(runtime).watchdogNote(node.mountPoint()),
+          RunningMounts.forNode().watchdogNote(node.mountPoint()),
           launch.command(node.commandLine()));
       throw new CommandException("-o restart needs /bin/sh in the foreground");
     }

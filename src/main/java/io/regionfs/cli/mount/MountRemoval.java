@@ -3,8 +3,8 @@ package io.regionfs.cli.mount;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.lookup.RootsMounts;
 import io.regionfs.cli.output.WorkDisplay;
-import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.posix.Fusermount;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.MountUsers;
@@ -52,7 +52,7 @@ public final class MountRemoval {
   }
 
   private static void fusermount(Path mountPoint, boolean lazy) {
-    List<String> command = new ArrayList<>(List.of("fusermount", "-u"));
+    List<String> command = new ArrayList<>(List.of(Fusermount.program(), "-u"));
     if (lazy) {
       command.add("-z");
     }
@@ -92,8 +92,7 @@ public final class MountRemoval {
    */
   static void awaitEndOfLast(Path mountPoint, Path stateDirectory, WorkDisplay display)
       throws InterruptedException {
-    Optional<RunningMounts.Entry> last =
-        new RunningMounts(Directories.ofThisProcess().runtime()).at(mountPoint);
+    Optional<RunningMounts.Entry> last = RunningMounts.ofThisUser().at(mountPoint);
     if (last.isPresent()
         && last.get().stateDirectory().equals(stateDirectory)
         && !MountTable.now().isRegionFs(mountPoint)) {

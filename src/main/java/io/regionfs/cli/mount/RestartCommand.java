@@ -9,7 +9,6 @@ import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
 import io.regionfs.cli.process.ThisProgram;
 import io.regionfs.cli.status.StatusText;
-import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.restart.KeptConnection;
 import io.regionfs.restart.Watchdog;
@@ -114,7 +113,7 @@ public final class RestartCommand implements Callable<Integer> {
   /** A watchdog gives up before this wait ends; a supervisor never does. */
   private static RunningMounts.Entry awaitSuccessor(RunningMounts.Entry before)
       throws InterruptedException {
-    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
+    RunningMounts running = RunningMounts.ofThisUser();
     Path file = running.watchdogNote(before.mountPoint());
     long end = System.nanoTime() + Watchdog.PATIENCE.multipliedBy(2).toNanos();
     while (System.nanoTime() - end < 0) {

@@ -17,6 +17,7 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LongWork;
+import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
@@ -113,8 +114,9 @@ public final class UmountCommand implements Callable<Integer> {
     }
     MountTable mounts = MountTable.now();
     Path mountPoint = Directories.mountPoint(directory, mounts);
-    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
-    Optional<RunningMounts.Entry> node = running.at(mountPoint);
+    RunningMounts running = RunningMounts.ofThisUser();
+    Optional<RunningMounts.Entry> node =
+        new MountedNodes(running).at(mountPoint).filter(found -> found.start() != 0);
     if (node.isEmpty() && !mounts.isRegionFs(mountPoint)) {
       ended(mountPoint);
       return ExitCodes.DONE;

@@ -9,6 +9,9 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.SecureRandom;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,15 +23,31 @@ final class ArchiveFile implements AutoCloseable {
   private final Path part;
   private final boolean overwrite;
   private final FileChannel channel;
-  private final Thread removal;
+  private final Thread removal = new Thread(this::remove, "regionfs-remove-part");
 
-  private ArchiveFile(Path target, Path part, boolean overwrite) throws IOException {
+  private ArchiveFile(Path target, boolean overwrite) throws IOException {
     this.overwrite = overwrite;
     this.target = target;
-    this.part = part;
-    this.channel = FileChannel.open(part, StandardOpenOption.WRITE);
-    this.removal = new Thread(this::remove, "regionfs-remove-part");
-    Runtime.getRuntime().addShutdownHook(removal);
+    this.part =
+        target.resolveSibling(
+            "."
+                + target.getFileName()
+                + "."
+                + Long.toUnsignedString(new SecureRandom().nextLong())
+                + ".part");
+    // Ctrl-C may come at any moment: the hook is there before the file, and waits for it.
+    synchronized (this) {
+      try {
+        Runtime.getRuntime().addShutdownHook(removal);
+      } catch (IllegalStateException e) {
+        throw new CommandException("interrupted", e);
+      }
+      this.channel =
+          FileChannel.open(
+              part,
+              Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+              PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+    }
   }
 
   /**
@@ -44,9 +63,7 @@ final class ArchiveFile implements AutoCloseable {
       throw new CommandException(
           given + " is there already: give another name, or --overwrite to replace it");
     }
-    Path directory = target.resolveSibling("");
-    return new ArchiveFile(
-        target, Files.createTempFile(directory, "." + name + ".", ".part"), overwrite);
+    return new ArchiveFile(target, overwrite);
   }
 
   FileChannel channel() {
@@ -72,10 +89,12 @@ final class ArchiveFile implements AutoCloseable {
     }
   }
 
-  private void remove() {
+  private synchronized void remove() {
     @Nullable String failure = null;
     try {
-      Files.deleteIfExists(part);
+      if (Files.exists(part)) {
+        Files.deleteIfExists(part);
+      }
     } catch (IOException e) {
       failure = Directories.explain(e);
     }
@@ -89,6 +108,10 @@ final class ArchiveFile implements AutoCloseable {
   public void close() throws IOException {
     channel.close();
     remove();
-    Runtime.getRuntime().removeShutdownHook(removal);
+    try {
+      Runtime.getRuntime().removeShutdownHook(removal);
+    } catch (IllegalStateException e) {
+      return; // it is at work
+    }
   }
 }

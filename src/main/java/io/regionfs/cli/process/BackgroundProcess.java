@@ -92,11 +92,13 @@ public final class BackgroundProcess {
               new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8))) {
         // The JVM writes its own warnings to stdout, too.
         String line = said.readLine();
+        String printed = "";
         while (line != null && !line.startsWith(READY) && !line.startsWith(FAILED)) {
+          printed = line.length() > 1 ? line : printed;
           line = said.readLine();
         }
         forget(giveUp);
-        return outcome(process, line, stateDirectory);
+        return outcome(process, line, printed, stateDirectory);
       }
     } catch (IOException e) {
       throw new CommandException("cannot start in the background: " + e.getMessage(), e);
@@ -121,7 +123,8 @@ public final class BackgroundProcess {
     }
   }
 
-  private static Started outcome(Process process, @Nullable String said, Path stateDirectory)
+  private static Started outcome(
+      Process process, @Nullable String said, String printed, Path stateDirectory)
       throws IOException {
     if (said != null && said.startsWith(READY)) {
       return new Started(process.pid(), said.substring(READY.length()).strip());
@@ -129,7 +132,7 @@ public final class BackgroundProcess {
     if (said != null && said.startsWith(FAILED)) {
       throw new CommandException(said.substring(FAILED.length()));
     }
-    String stderr = lastLine(stateDirectory.resolve(STDERR_FILE));
+    String stderr = (printed + " " + lastLine(stateDirectory.resolve(STDERR_FILE))).strip();
     throw new CommandException(
         "the process in the background ended before it was ready: "
             + (stderr.isEmpty() ? "see " + stateDirectory.resolve(LOG_FILE) : stderr));

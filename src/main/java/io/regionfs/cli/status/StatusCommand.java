@@ -6,7 +6,7 @@ import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.Program;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -46,9 +46,9 @@ public final class StatusCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
-    List<RunningMounts.Entry> all = running.all();
-    if (directory == null && all.stream().filter(RunningMounts.Entry::isRunning).count() > 1) {
+
+    List<RunningMounts.Entry> all = directory == null ? MountedNodes.ofThisUser().all() : List.of();
+    if (all.stream().filter(RunningMounts.Entry::isRunning).count() > 1) {
       list(all);
       return ExitCodes.DONE;
     }

@@ -10,6 +10,7 @@ import io.regionfs.temporary.ClusterRequest;
 import io.regionfs.temporary.CommandProcess;
 import io.regionfs.temporary.CommandTree;
 import io.regionfs.temporary.JobEnd;
+import io.regionfs.temporary.MissingCommand;
 import io.regionfs.temporary.Reporter;
 import io.regionfs.temporary.StageOut;
 import io.regionfs.temporary.Staging;
@@ -63,8 +64,8 @@ import picocli.CommandLine.Spec;
       "%nExamples:",
       "  regionfs run /mnt/regions --hosts 'gpu[01-08]' -- ./train.sh",
       "  In a Slurm job:",
-      "  regionfs run /tmp/scratch --stage-in data --stage-out results -- srun ./step",
-      "  regionfs run /tmp/scratch --persist checkpoints=saved -- srun ./step"
+      "  regionfs run /tmp/job$SLURM_JOB_ID --stage-out results -- srun ./step",
+      "  regionfs run /tmp/job$SLURM_JOB_ID --persist checkpoints=saved -- srun ./step"
     })
 public final class RunCommand implements Callable<Integer> {
   private static final long SIGNAL_MILLIS = 500;
@@ -155,6 +156,15 @@ public final class RunCommand implements Callable<Integer> {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
     }
     Reporter reporter = Reporters.of(command);
+    Optional<MissingCommand> missing =
+        MissingCommand.of(
+            words.get(0),
+            System.getenv().getOrDefault("PATH", "/bin:/usr/bin"),
+            Path.of(hosts.request().mountPoint()));
+    if (missing.isPresent()) {
+      reporter.say(missing.get().reason());
+      return missing.get().exitCode();
+    }
     JobEnd jobEnd = new JobEnd(persisted::hurry);
     CommandProcess process = new CommandProcess(reporter, jobEnd, graceTime);
     boolean mountsHere =

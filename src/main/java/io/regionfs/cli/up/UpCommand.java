@@ -38,7 +38,7 @@ import picocli.CommandLine.Spec;
       "%nExamples:",
       "  regionfs up /mnt/regions --hosts 'gpu[01-08]' --memory 50%%",
       "  regionfs up /mnt/regions --hosts gpu09             add a host",
-      "  regionfs up /tmp/scratch --stage-in ~/data         in a Slurm job",
+      "  regionfs up /tmp/job$SLURM_JOB_ID --stage-in ~/data   in a Slurm job",
       "  regionfs down /mnt/regions"
     })
 public final class UpCommand implements Callable<Integer> {

@@ -10,9 +10,11 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * The default directories.
@@ -68,16 +70,39 @@ public record Directories(int uid, Map<String, String> environment) {
     return Path.of("/dev/shm/regionfs-" + uid + "-" + nameOf(stateDirectory));
   }
 
+  /** Whether the user keeps some nodes apart from the others, by $REGIONFS_RUNTIME_DIR. */
+  boolean hasChosenRuntime() {
+    return environment.getOrDefault("REGIONFS_RUNTIME_DIR", "").startsWith("/");
+  }
+
+  /** {@link #runtime}, and what it was for nodes that started before or during a login. */
+  List<Path> runtimes() {
+    Stream<Path> others =
+        hasChosenRuntime() || owns("/run")
+            ? Stream.of()
+            : Stream.of(Path.of("/tmp/regionfs-" + uid), Path.of("/run/user/" + uid, "regionfs"));
+    return Stream.concat(Stream.of(runtime()), others.filter(this::isOwn)).distinct().toList();
+  }
+
+  private boolean isOwn(Path directory) {
+    try {
+      return Files.getAttribute(directory, "unix:uid", LinkOption.NOFOLLOW_LINKS).equals(uid);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
   public Path runtime() {
-    String own = environment.get("REGIONFS_RUNTIME_DIR");
-    if (own != null && own.startsWith("/")) {
-      return Path.of(own);
+    if (hasChosenRuntime()) {
+      return Path.of(Objects.requireNonNull(environment.get("REGIONFS_RUNTIME_DIR")));
     }
     if (owns("/run")) {
       return Path.of("/run/regionfs");
     }
     String session = environment.get("XDG_RUNTIME_DIR");
-    return session != null && Files.isDirectory(Path.of(session))
+    return session != null
+            && Files.isDirectory(Path.of(session))
+            && Files.isWritable(Path.of(session))
         ? Path.of(session, "regionfs")
         : Path.of("/tmp/regionfs-" + uid);
   }

@@ -2,11 +2,13 @@ package io.regionfs.daemon.state;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlClient;
+import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.Writer;
 import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -15,8 +17,11 @@ import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
+import java.util.TreeMap;
+import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,16 +31,41 @@ import org.jspecify.annotations.Nullable;
  * start time.
  */
 public final class RunningMounts {
-  private final Path directory;
+  /** New files go into the first. */
+  private final List<Path> directories;
 
   public RunningMounts(Path directory) {
-    this.directory = directory;
+    this(List.of(directory));
+  }
+
+  RunningMounts(List<Path> directories) {
+    this.directories = directories;
+  }
+
+  public static RunningMounts ofThisUser() {
+    return new RunningMounts(Directories.ofThisProcess().runtimes());
+  }
+
+  /** The same for a process that writes files there. */
+  public static RunningMounts forNode() {
+    Directories.makePrivate(Directories.ofThisProcess().runtime());
+    return ofThisUser();
+  }
+
+  /** A file stays in its directory, also if a login has changed the first one since. */
+  private Path resolve(String name) {
+    return directories.stream()
+        .map(directory -> directory.resolve(name))
+        .filter(Files::exists)
+        .findFirst()
+        .orElse(directories.get(0).resolve(name));
   }
 
   /**
    * A running node.
    *
-   * @param start the start time of the process, see {@link Processes#startOf}
+   * @param start the start time of the process, see {@link Processes#startOf}; 0: this process
+   *     cannot see it
    * @param memoryDirectory the directory of the memory that it lends
    * @param ownsCluster whether the node runs its own metadata service, so that its files cannot be
    *     reached while it does not run
@@ -55,7 +85,9 @@ public final class RunningMounts {
     }
 
     public boolean isRunning() {
-      return Processes.isRunning(pid, start);
+      return (start == 0 && control().usesMount())
+          ? MountTable.now().isRegionFs(mountPoint)
+          : Processes.isRunning(pid, start);
     }
   }
 
@@ -64,16 +96,18 @@ public final class RunningMounts {
    * Unix socket.
    */
   public Path controlSocket(Path mountPoint) {
-    return directory.resolve(Integer.toHexString(mountPoint.hashCode()) + ".sock");
+    CRC32 hash = new CRC32(); // unlike hashCode, it tells similar names apart
+    hash.update(mountPoint.toString().getBytes(StandardCharsets.UTF_8));
+    return resolve(Long.toHexString(hash.getValue()) + ".sock");
   }
 
   /** The file of the {@link io.regionfs.restart.WatchdogNote} of this mount point. */
   public Path watchdogNote(Path mountPoint) {
-    return directory.resolve(Directories.nameOf(mountPoint) + ".holder");
+    return resolve(Directories.nameOf(mountPoint) + ".holder");
   }
 
   private Path file(Path mountPoint) {
-    return directory.resolve(Directories.nameOf(mountPoint) + ".properties");
+    return resolve(Directories.nameOf(mountPoint) + ".properties");
   }
 
   public void add(Entry entry) throws IOException {
@@ -87,7 +121,7 @@ public final class RunningMounts {
     properties.setProperty("ownsCluster", Boolean.toString(entry.ownsCluster()));
     properties.setProperty("lentBytes", Long.toString(entry.lentBytes()));
     Path file = file(entry.mountPoint());
-    Path unfinished = directory.resolve(file.getFileName() + "." + entry.pid());
+    Path unfinished = file.resolveSibling(file.getFileName() + "." + entry.pid());
     try (Writer writer = Files.newBufferedWriter(unfinished)) {
       properties.store(writer, null);
     }
@@ -96,18 +130,32 @@ public final class RunningMounts {
 
   /** Deletes the file of a node, unless another node has replaced it. */
   public void remove(Entry entry) throws IOException {
-    Path file = file(entry.mountPoint());
-    Entry found = Files.exists(file) ? read(file) : null;
-    if (found != null && found.pid() == entry.pid() && found.start() == entry.start()) {
-      if (entry.controlSocket().startsWith(directory)) {
-        Files.deleteIfExists(entry.controlSocket());
+    for (Path directory : directories) {
+      Path file = directory.resolve(file(entry.mountPoint()).getFileName());
+      Entry found = Files.exists(file) ? read(file) : null;
+      if (found != null && found.pid() == entry.pid() && found.start() == entry.start()) {
+        if (directories.stream().anyMatch(found.controlSocket()::startsWith)) {
+          Files.deleteIfExists(found.controlSocket());
+        }
+        Files.deleteIfExists(file);
       }
-      Files.deleteIfExists(file);
     }
   }
 
   /** All nodes, including killed ones, in the order of their mount points. */
   public List<Entry> all() {
+    Map<Path, Entry> entries = new TreeMap<>();
+    for (Path directory : directories) {
+      in(directory)
+          .forEach(
+              entry ->
+                  entries.merge(
+                      entry.mountPoint(), entry, (one, other) -> one.isRunning() ? one : other));
+    }
+    return List.copyOf(entries.values());
+  }
+
+  private static List<Entry> in(Path directory) {
     List<Entry> entries = new ArrayList<>();
     try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*.properties")) {
       for (Path file : files) {
@@ -121,7 +169,7 @@ public final class RunningMounts {
     } catch (IOException e) {
       throw new CommandException("cannot read " + directory + ": " + Directories.reason(e), e);
     }
-    entries.sort(Comparator.comparing(Entry::mountPoint));
+
     return entries;
   }
 

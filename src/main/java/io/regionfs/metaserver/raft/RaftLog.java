@@ -12,6 +12,7 @@ import io.regionfs.proto.AdministrationReply;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
 import io.regionfs.threads.SystemEnvironment;
+import java.io.File;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -65,7 +66,18 @@ public final class RaftLog implements ReplicatedLog, ReplicaGroup {
   @MustBeClosed
   public static RaftLog open(RaftOptions options, Replica replica, Consumer<Leadership> listener)
       throws IOException {
-    return open(options, replica, listener, options.directory().toFile()::getUsableSpace);
+    return open(options, replica, listener, () -> freeBytes(options));
+  }
+
+  /**
+   * A log that promises no durability goes on in its open files if a cleaner removes its directory.
+   */
+  private static long freeBytes(RaftOptions options) {
+    File place = options.directory().toFile();
+    while (!options.fsync() && !place.exists() && place.getParentFile() != null) {
+      place = place.getParentFile();
+    }
+    return place.getUsableSpace();
   }
 
   @MustBeClosed

@@ -75,6 +75,8 @@ public final class Agent {
   private final CopierProcesses copiers = new CopierProcesses();
   private final Map<String, Handler<Object, Object>> handlers = new HashMap<>();
   private final AtomicLong progress = new AtomicLong();
+  private final PortProbe ports = new PortProbe();
+  private final TreeCopy copier = new TreeCopy(progress);
   private volatile @Nullable HostShare share;
   private volatile boolean beats;
   private volatile boolean warned;
@@ -83,7 +85,7 @@ public final class Agent {
 
   public Agent(Path workDirectory, Commands commands) {
     work = new WorkDirectory(workDirectory);
-    PortProbe ports = new PortProbe();
+
     answer(
         AgentCall.OPEN,
         self -> {
@@ -92,6 +94,9 @@ public final class Agent {
             Signals.register("TERM", () -> endWithJob(self.job()));
           }
           share = new HostShare(work, self, commands);
+          if (!self.job().isEmpty()) {
+            share().removeEndedJobs(commands);
+          }
           return share().find();
         });
     perform(AgentCall.UNLOCK, none -> share().unlock());
@@ -139,8 +144,7 @@ public final class Agent {
     answer(AgentCall.ADOPT, plan -> share().adopt(plan));
     answer(
         AgentCall.FREE_ADDRESS,
-        plan ->
-            new AgentCall.Text(PortProbe.freeAddress(plan.member(share().host()).orElseThrow())));
+        plan -> new AgentCall.Text(ports.freeAddress(plan.member(share().host()).orElseThrow())));
     perform(AgentCall.START_REPLICA, plan -> share().startJoiningReplica(plan));
     answer(AgentCall.SERVICE, plan -> new ServiceCalls(plan, work.secret()).state());
     answer(
@@ -155,7 +159,7 @@ public final class Agent {
 
     perform(AgentCall.START_COPIERS, copiers::start);
     perform(AgentCall.END_COPIERS, none -> copiers.end());
-    TreeCopy copier = new TreeCopy(progress);
+
     JobChanges changes = new JobChanges(progress);
     answer(
         AgentCall.FINGERPRINT,
@@ -252,16 +256,18 @@ public final class Agent {
     try {
       Object reply = Objects.requireNonNull(handlers.get(request.call())).answer(request.body());
       send(new AgentCall.Message(request.id(), reply, null, null, null, null));
-    } catch (IOException | InterruptedException | RuntimeException e) {
+    } catch (IOException | InterruptedException | RuntimeException | Error e) {
       send(new AgentCall.Message(request.id(), null, reason(e), null, null, null));
     }
   }
 
-  private static String reason(Exception e) {
+  private static String reason(Throwable e) {
     if (e instanceof IOException io) {
       return Directories.explain(io);
     }
-    return e instanceof CommandException ? String.valueOf(e.getMessage()) : "internal error: " + e;
+    return e instanceof CommandException
+        ? String.valueOf(e.getMessage())
+        : "internal error: " + e + (e.getCause() == null ? "" : ": " + e.getCause());
   }
 
   private void tick() {
@@ -312,11 +318,7 @@ public final class Agent {
 
   /** Returns what could not be cleaned up, or an empty text. */
   private String end(boolean bySignal) {
-    // A copy ends with its agent. The node and the replica are children too, and may have to stay.
-    ProcessHandle.current()
-        .children()
-        .filter(child -> child.info().command().orElse("").matches(".*/(tar|find)"))
-        .forEach(ProcessHandle::destroyForcibly);
+    copier.abort(Duration.ofSeconds(bySignal ? 1 : 30));
     copiers.kill();
     try {
       if (share != null) {

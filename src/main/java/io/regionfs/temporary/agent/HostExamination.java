@@ -16,10 +16,9 @@ final class HostExamination {
   private HostExamination() {}
 
   /**
-   * @param isMember whether a mount at the mount point is the cluster's own
    * @throws CommandException with the causes and cures, if the host cannot mount
    */
-  static AgentCall.Examined of(Path mountPoint, boolean isMember) throws IOException {
+  static AgentCall.Examined of(Path mountPoint, WorkDirectory work) throws IOException {
     List<Finding> findings = Doctor.ofThisMachine().examine();
     List<String> failures =
         findings.stream()
@@ -29,8 +28,8 @@ final class HostExamination {
     if (!failures.isEmpty()) {
       throw new CommandException(String.join("; ", failures));
     }
-    if (!isMember) {
-      prepare(mountPoint);
+    if (!work.hasPlan()) {
+      prepare(mountPoint, work);
     }
     return new AgentCall.Examined(
         HostAddress.ofThisHost(),
@@ -48,19 +47,24 @@ final class HostExamination {
   }
 
   /**
-   * The mount point stays afterwards. It may be in a shared home directory, where removing it would
-   * detach the mounts of other hosts.
+   * A new mount point in /tmp goes with the cluster. Any other may be in a shared home directory,
+   * where removing it would detach the mounts of other hosts.
    */
-  private static void prepare(Path mountPoint) {
+  private static void prepare(Path mountPoint, WorkDirectory work) {
     if (MountTable.now().isRegionFs(mountPoint)) {
       throw new CommandException(
           "%s is mounted already, by another command or under another host name: choose another directory, or run %s"
               .formatted(mountPoint, ShellWords.command("regionfs", "umount", mountPoint)));
     }
-    String cure = ": choose a directory that this user can write to";
+    String cure =
+        ": choose a directory that this user can write to"
+            + (Slurm.ownJob().isEmpty() ? "" : ", such as /tmp/scratch-$SLURM_JOB_ID");
     try {
       if (!Files.isDirectory(mountPoint)) {
         Files.createDirectories(mountPoint);
+        if (Directories.resolved(WorkDirectory.DEFAULT_PARENT).equals(mountPoint.getParent())) {
+          Files.write(work.mountPointMark(), new byte[0]);
+        }
       }
     } catch (IOException e) {
       throw new CommandException(

@@ -3,10 +3,12 @@ package io.regionfs.temporary.agent;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.Json;
 import io.regionfs.admin.MoveMessages;
 import io.regionfs.daemon.Launch;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.daemon.state.UnlinkedRegions;
@@ -43,7 +45,7 @@ final class HostProcesses {
   private final boolean inJob;
   private final Path mountPoint;
   private final Agent.Commands commands;
-  private final RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
+  private final RunningMounts running = RunningMounts.ofThisUser();
 
   HostProcesses(WorkDirectory work, AgentCall.Open self, Agent.Commands commands) {
     this.work = work;
@@ -78,7 +80,38 @@ final class HostProcesses {
           ? ProcessHandle.of(pid)
           : Optional.empty();
     } catch (IOException | NumberFormatException e) {
-      return Optional.empty();
+      // A cleaner of /tmp may have taken the file.
+      return Files.exists(state.resolve("lock"))
+          ? Optional.empty()
+          : ProcessHandle.allProcesses()
+              .filter(
+                  process -> {
+                    String words = readOfOwn(process, "cmdline");
+                    return serves(words, state) && !isWatchdog(words);
+                  })
+              .findFirst();
+    }
+  }
+
+  private static boolean serves(String commandLine, Path state) {
+    return commandLine.contains("\0--state-dir\0" + state + "\0")
+        && commandLine.contains("\0" + Launch.IN_BACKGROUND + "\0");
+  }
+
+  private static boolean isWatchdog(String commandLine) {
+    return commandLine.contains("\0" + Watchdog.NAME + "\0");
+  }
+
+  /** The plan that the node remembers. The question also makes it read the stored one again. */
+  Optional<ClusterPlan> planOfNode() {
+    try {
+      return entry()
+          .filter(RunningMounts.Entry::isRunning)
+          .map(node -> node.control().ask(ControlCommand.IDENTIFY).plan())
+          .filter(text -> !text.isEmpty())
+          .map(text -> Json.convert(Json.parseObject(text), ClusterPlan.class));
+    } catch (CommandException e) {
+      return Optional.empty(); // it has ended, or is of 0.7.0
     }
   }
 
@@ -230,7 +263,9 @@ final class HostProcesses {
   }
 
   private Optional<RunningMounts.Entry> entry() {
-    return running.at(mountPoint).filter(entry -> entry.stateDirectory().equals(work.node()));
+    return new MountedNodes(running)
+        .at(mountPoint)
+        .filter(entry -> entry.stateDirectory().equals(work.node()));
   }
 
   /**
@@ -308,7 +343,7 @@ final class HostProcesses {
    */
   private boolean awaitEnd(Set<ProcessHandle> all, Path memory)
       throws IOException, InterruptedException {
-    String mark = "\0--state-dir\0" + work.node() + "\0";
+
     long end = System.nanoTime() + END.toNanos();
     // A process has no command line for a moment of exec(2), so one look is not enough.
     for (int quiet = 0; quiet < 2; ) {
@@ -319,9 +354,9 @@ final class HostProcesses {
       MountRecords.discard(memory); // a node that was starting may have made them again
       for (ProcessHandle process : ProcessHandle.allProcesses().toList()) {
         String words = readOfOwn(process, "cmdline");
-        if (words.contains(mark) && words.contains("\0" + Launch.IN_BACKGROUND + "\0")) {
+        if (serves(words, work.node())) {
           all.add(process);
-          if (!words.contains("\0" + Watchdog.NAME + "\0")) {
+          if (!isWatchdog(words)) {
             process.destroyForcibly();
           }
         }

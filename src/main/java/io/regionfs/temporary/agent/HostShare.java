@@ -52,6 +52,9 @@ final class HostShare {
   @GuardedBy("this")
   private boolean frozen;
 
+  @GuardedBy("this")
+  private boolean wasGuard;
+
   /** Whether processes are being started. */
   private volatile boolean starts;
 
@@ -88,13 +91,21 @@ final class HostShare {
         remove();
         plan = null;
       }
+    } else {
+      plan = processes.planOfNode().orElse(null);
+      if (plan != null && plan.provisional()) {
+        return new AgentCall.Found(
+            plan, false, false, false, lock.refusal()); // the cleaner has taken the lock of 'run'
+      } else if (plan != null) {
+        work.store(plan); // a cleaner of /tmp has taken it
+      }
     }
     return new AgentCall.Found(
         plan, work.hasReplica(), processes.allRun(), MountTable.now().isRegionFs(mountPoint()), "");
   }
 
   AgentCall.Examined examine() throws IOException {
-    return HostExamination.of(mountPoint(), work.hasPlan());
+    return HostExamination.of(mountPoint(), work);
   }
 
   synchronized String secret() throws IOException {
@@ -119,7 +130,7 @@ final class HostShare {
         work.store(request.plan());
       }
       if (!self.job().isEmpty() && !processes.allRun()) {
-        Files.writeString(guardFile(), "" + Processes.startOf(ProcessHandle.current().pid()));
+        becomeGuard();
       }
       starts = true;
     }
@@ -139,7 +150,7 @@ final class HostShare {
 
   synchronized AgentCall.Adopted adopt(ClusterPlan plan) throws IOException, InterruptedException {
     checkNotEnding();
-    work.store(plan);
+    store(plan);
     String nodeFailure = processes.tellNode(plan);
     if (plan.replicaOn(host()).isEmpty()) {
       processes.removeReplica();
@@ -194,8 +205,13 @@ final class HostShare {
   /** Without a step of the job, a host's share does not end with it. */
   synchronized void keep(ClusterPlan plan) throws IOException {
     checkNotEnding();
-    work.store(self.job().isEmpty() ? plan.withoutJob() : plan);
+    store(self.job().isEmpty() ? plan.withoutJob() : plan);
     rollsBack = false;
+  }
+
+  private void store(ClusterPlan plan) throws IOException {
+    work.store(plan);
+    var unused = processes.planOfNode();
   }
 
   /** Removes all, and waits for the guards, which end when they notice. */
@@ -207,7 +223,7 @@ final class HostShare {
   }
 
   private synchronized void remove() throws IOException, InterruptedException {
-    Optional<ClusterPlan> plan = work.plan();
+    Optional<ClusterPlan> plan = work.plan().or(processes::planOfNode);
     if (plan.isPresent()) {
       processes.remove(plan.get());
       work.clear();
@@ -246,7 +262,7 @@ final class HostShare {
         remove();
       }
       if ((jobEnds || (first && lock.tryLock())) && !work.hasPlan()) {
-        work.delete();
+        deleteDirectories();
       }
       if (frozen && processes.nodeRuns()) {
         frozen = false;
@@ -258,8 +274,61 @@ final class HostShare {
   }
 
   /** Waits for {@link #end}, which removes the guard's file before it has removed all. */
-  private synchronized boolean isGuard() {
+  private synchronized boolean isGuard() throws IOException {
+    // 'down' ends the node before it removes the file, and a cleaner of /tmp does not.
+    if (wasGuard && !Files.exists(guardFile()) && processes.nodeRuns()) {
+      becomeGuard();
+      return true;
+    }
     return Files.exists(guardFile());
+  }
+
+  private synchronized void becomeGuard() throws IOException {
+    work.make();
+    Files.writeString(guardFile(), "" + Processes.startOf(ProcessHandle.current().pid()));
+    wasGuard = true;
+  }
+
+  private void deleteDirectories() throws IOException {
+    if (Files.exists(work.mountPointMark())) {
+      boolean unused = mountPoint().toFile().delete(); // unless it has files
+    }
+    work.delete();
+  }
+
+  /**
+   * Removes what this user's ended jobs have left on the host, because their agents were killed.
+   * Each job has its own mount point, so no later job would find it.
+   */
+  void removeEndedJobs(Agent.Commands commands) throws IOException, InterruptedException {
+    for (WorkDirectory other : work.siblings()) {
+      try {
+        Optional<ClusterPlan> plan = other.isOurs() ? other.plan() : Optional.empty();
+        if (plan.isPresent()
+            && !plan.get().job().isEmpty()
+            && WorkDirectory.ofMember(plan.get(), host()).equals(other)) {
+          new HostShare(
+                  other,
+                  new AgentCall.Open(host(), plan.get().mountPoint(), self.job(), false),
+                  commands)
+              .removeIfEnded(plan.get());
+        }
+      } catch (IOException | CommandException e) {
+        // It is no reason for this job to fail. The next one tries again.
+      }
+    }
+  }
+
+  private void removeIfEnded(ClusterPlan plan) throws IOException, InterruptedException {
+    try (lock) {
+      if (guards().isEmpty()
+          && Slurm.hasEnded(plan.job())
+          && lock.tryLock()
+          && work.plan().map(plan::equals).orElse(true)) {
+        remove();
+        deleteDirectories();
+      }
+    }
   }
 
   private Path guardFile() {
@@ -319,7 +388,7 @@ final class HostShare {
   }
 
   /** If this agent is a guard, waits until {@code down} has removed the cluster. */
-  void guard() throws InterruptedException {
+  void guard() throws IOException, InterruptedException {
     while (isGuard()) {
       TimeUnit.MILLISECONDS.sleep(GUARD_MILLIS);
     }

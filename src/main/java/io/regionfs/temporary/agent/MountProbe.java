@@ -83,7 +83,7 @@ record MountProbe(Path mountPoint) {
 
   /** A line for the user; empty: the mount point has a mount, or no files. */
   String strays() throws IOException {
-    if (MountTable.now().isRegionFs(mountPoint)) {
+    if (MountTable.now().isRegionFs(mountPoint) || Files.notExists(mountPoint)) {
       return "";
     }
     try (Stream<Path> entries = Files.list(mountPoint)) {

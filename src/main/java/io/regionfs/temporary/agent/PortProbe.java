@@ -2,6 +2,7 @@ package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
+import io.regionfs.client.PortClaim;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricSelection;
@@ -19,15 +20,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds the ports of a host until its processes start. Other agents connect to them, so a firewall
- * or a wrong network is found before anything runs.
+ * Claims the ports of a host while the agent lives, and listens there until its processes start.
+ * Other agents connect to them, so a firewall or a wrong network is found before anything runs.
  */
 final class PortProbe {
-  private static final int MOST_PAIRS = 64;
+
   private static final int BACKLOG = 256;
   private static final int TIMEOUT_MILLIS = 5000;
 
   private final List<ServerSocket> sockets = new ArrayList<>();
+  private final List<PortClaim> claims = new ArrayList<>();
   private final List<Thread> threads = new ArrayList<>();
   private volatile @Nullable ReadProbe reads;
 
@@ -35,37 +37,42 @@ final class PortProbe {
   synchronized AgentCall.Ports listen(AgentCall.Listen request)
       throws IOException, InterruptedException {
     release();
+    dropClaims();
     InetAddress address = InetAddress.getByName(request.ip());
-    for (int pair = 0; pair < MOST_PAIRS; pair++) {
-      int port = Addresses.DEFAULT_PORT + 2 * pair;
-      if (Addresses.pairIsFree(address, port)) {
-        ServerSocket socket = new ServerSocket(port, BACKLOG, address);
-        sockets.add(socket);
-        threads.add(DaemonThreads.start(() -> answer(socket, request.token()), "port-probe"));
-        if (sockets.size() == 2) {
-          return new AgentCall.Ports(
-              sockets.get(0).getLocalPort(),
-              port,
-              request.rdma() ? lend(address, port + 1, request) : null);
-        }
-      }
+    int node = claim(address, Addresses.DEFAULT_PORT);
+    int replica = claim(address, node + 2);
+    for (int port : List.of(node, replica)) {
+      ServerSocket socket = new ServerSocket(port, BACKLOG, address);
+      sockets.add(socket);
+      threads.add(DaemonThreads.start(() -> answer(socket, request.token()), "port-probe"));
     }
-    throw new CommandException(
-        "no free ports at %s from %d on: choose another --network"
-            .formatted(request.ip(), Addresses.DEFAULT_PORT));
+    return new AgentCall.Ports(
+        node, replica, request.rdma() ? lend(address, replica + 1, request) : null);
+  }
+
+  private int claim(InetAddress address, int first) {
+    PortClaim claim =
+        PortClaim.from(address, first)
+            .orElseThrow(
+                () ->
+                    new CommandException(
+                        "no free ports at %s from %d on: choose another --network"
+                            .formatted(address.getHostAddress(), first)));
+    claims.add(claim);
+    return claim.port();
+  }
+
+  synchronized void dropClaims() {
+    claims.forEach(PortClaim::close);
+    claims.clear();
   }
 
   /** For a replica on a member. The node's ports are left out, because it may be restarting. */
-  static String freeAddress(ClusterPlan.Member member) throws IOException {
+  synchronized String freeAddress(ClusterPlan.Member member) throws IOException {
+    dropClaims(); // the processes that needed them have started
     InetAddress address = InetAddress.getByName(member.ip());
-    for (int pair = 0; pair < MOST_PAIRS; pair++) {
-      int port = Addresses.DEFAULT_PORT + 2 * pair;
-      if (port != member.port() && Addresses.pairIsFree(address, port)) {
-        return ClusterPlan.socket(member.ip(), port);
-      }
-    }
-    throw new CommandException(
-        "no free ports at %s from %d on".formatted(member.ip(), Addresses.DEFAULT_PORT));
+    int port = claim(address, Addresses.DEFAULT_PORT);
+    return ClusterPlan.socket(member.ip(), port == member.port() ? claim(address, port + 2) : port);
   }
 
   private AgentCall.LentToken lend(InetAddress address, int port, AgentCall.Listen request)

@@ -28,6 +28,8 @@ public final class Slurm {
   /** From 22.05 on, a step with --overlap shares memory and GPUs, and not only processors. */
   private static final int OLDEST = 2205;
 
+  private static final int EXTERNAL_LAUNCHER = 2311;
+
   private static final Pattern VERSION = Pattern.compile("(\\d{2})\\.(\\d{2})\\.");
 
   private static final Duration USUAL_KILL_WAIT = Duration.ofSeconds(30);
@@ -35,7 +37,43 @@ public final class Slurm {
   private static final Pattern STEP =
       Pattern.compile("(?m)^StepId=(\\S+) .* SrunHost:Pid=([^.:\\s]+)[^:\\s]*:(\\d{1,9})\\b");
 
+  /** What srun says of itself, asked once; empty: nothing. */
+  private static final class Version {
+    static final String TEXT = read();
+
+    private static String read() {
+      try {
+        return ask("srun", "--version").orElse("");
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        return "";
+      }
+    }
+  }
+
   private Slurm() {}
+
+  /**
+   * The options of srun for a step that keeps no other step waiting. An srun without a number of
+   * tasks wants hosts without steps, and only those of an external launcher do not count.
+   */
+  public static List<String> sharingOptions() {
+    return sharingOptions(Version.TEXT);
+  }
+
+  static List<String> sharingOptions(String version) {
+    return number(version).orElse(0) >= EXTERNAL_LAUNCHER
+        ? List.of("--overlap", "--external-launcher")
+        : List.of("--overlap", "--whole");
+  }
+
+  private static Optional<Integer> number(String version) {
+    return VERSION
+        .matcher(version)
+        .results()
+        .findFirst()
+        .map(found -> Integer.valueOf(found.group(1) + found.group(2)));
+  }
 
   /** The job in which this process runs; empty: none. */
   public static String ownJob() {
@@ -123,6 +161,13 @@ public final class Slurm {
     return states(job).map(states -> !goesOn(job, states)).orElse(false);
   }
 
+  /** Whether a job of this user has left the queue. Without an answer it has not. */
+  static boolean hasEnded(String job) throws InterruptedException {
+    return ask("squeue", "--noheader", "--all", "--me", "--format=%A")
+        .filter(jobs -> jobs.lines().map(String::strip).noneMatch(job::equals))
+        .isPresent();
+  }
+
   private static Optional<String> states(String job) throws InterruptedException {
     return ask("squeue", "--noheader", "--states=all", "--jobs=" + job, "--format=%A %T");
   }
@@ -139,13 +184,12 @@ public final class Slurm {
   }
 
   /** A warning if this Slurm is too old; otherwise empty. */
-  public static Optional<String> versionWarning() throws InterruptedException {
-    return ask("srun", "--version").flatMap(Slurm::versionWarning);
+  public static Optional<String> versionWarning() {
+    return versionWarning(Version.TEXT);
   }
 
   static Optional<String> versionWarning(String version) {
-    Matcher found = VERSION.matcher(version);
-    return found.find() && Integer.parseInt(found.group(1) + found.group(2)) < OLDEST
+    return number(version).orElse(OLDEST) < OLDEST
         ? Optional.of(
             "%s is older than 22.05, so your own steps may wait for ever for the memory or the GPUs of the agents' steps: give --ssh"
                 .formatted(version.strip()))
@@ -154,10 +198,12 @@ public final class Slurm {
 
   /** Empty if the command fails. */
   private static Optional<String> ask(String... command) throws InterruptedException {
-    ProcessBuilder builder =
-        new ProcessBuilder(ignoringSigterm(List.of(command)))
-            .redirectInput(new File("/dev/null"))
-            .redirectError(ProcessBuilder.Redirect.DISCARD);
+    return ask(new ProcessBuilder(ignoringSigterm(List.of(command))));
+  }
+
+  /** The output of a command of Slurm; empty if it fails, or takes too long. */
+  public static Optional<String> ask(ProcessBuilder builder) throws InterruptedException {
+    builder.redirectInput(new File("/dev/null")).redirectError(ProcessBuilder.Redirect.DISCARD);
     // These variables are filters.
     builder.environment().keySet().removeIf(name -> name.matches("(SQUEUE|SCANCEL)_.*"));
     try {

@@ -14,6 +14,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,6 +23,7 @@ import java.util.Queue;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -45,12 +47,42 @@ public final class TreeCopy {
   private final AtomicLong progress;
   private final TarPipe tar;
 
+  /** How many {@link UnfinishedCopies} there are. */
+  private final AtomicInteger unfinished = new AtomicInteger();
+
+  private volatile boolean aborted;
+
   /**
    * @param progress grows by the bytes that pass
    */
   TreeCopy(AtomicLong progress) {
     this.progress = progress;
     this.tar = new TarPipe(progress);
+  }
+
+  /** Ends all copies, and gives them a moment to remove their unfinished files. */
+  void abort(Duration patience) {
+    aborted = true;
+    try {
+      HostProcesses.await(
+          () -> {
+            // The node and the replica are children too, and may have to stay.
+            ProcessHandle.current()
+                .children()
+                .filter(child -> child.info().command().orElse("").matches(".*/(tar|find)"))
+                .forEach(ProcessHandle::destroyForcibly);
+            return unfinished.get() == 0;
+          },
+          patience);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // the process ends anyway
+    }
+  }
+
+  private void checkNotAborted() {
+    if (aborted) {
+      throw new CommandException("the copy was interrupted");
+    }
   }
 
   /** The same text on all hosts that share the directory. */
@@ -227,7 +259,7 @@ public final class TreeCopy {
     Queue<String> remarks = new ConcurrentLinkedQueue<>();
     List<String> warnings =
         inStreams(request.items(), share -> copyInBatches(request, share, remarks, failures));
-    if (request.lastCopy() && !warnings.isEmpty()) {
+    if (request.lastCopy() && !warnings.isEmpty() && !aborted) {
       Process sync = TarPipe.start(Path.of(request.to()), List.of("sync", "-f", "."));
       Future<String> complaints = TarPipe.complaints(sync);
       if (sync.waitFor() != 0) {
@@ -254,7 +286,7 @@ public final class TreeCopy {
         String said = copyWithRetries(request, batch, remarks);
         warning = warning.isEmpty() ? said : warning;
       } catch (CommandException e) {
-        if (!request.lastCopy()) {
+        if (!request.lastCopy() || aborted) {
           throw e;
         }
         failures.add(e);
@@ -306,17 +338,22 @@ public final class TreeCopy {
       makeParents(request.to(), names);
       return tar.pipe(request, names, options, List.of());
     }
+    unfinished.incrementAndGet();
     try (UnfinishedCopies copies = new UnfinishedCopies(request, names, remarks::add)) {
       String warning;
+      checkNotAborted();
       try {
         makeParents(request.to(), copies.temporaryNames());
         warning = tar.pipe(request, copies.names(), options, List.of(copies.tarOption()));
       } catch (CommandException e) {
+        checkNotAborted();
         copies.finish(true, progress::incrementAndGet);
         throw e;
       }
       copies.finish(false, progress::incrementAndGet);
       return warning;
+    } finally {
+      unfinished.decrementAndGet();
     }
   }
 

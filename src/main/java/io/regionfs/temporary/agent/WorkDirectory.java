@@ -32,6 +32,7 @@ import java.util.UUID;
  * lock           held by the agent that is at work
  * guard-PID      an agent that stays as a step of a Slurm job
  * restarts-N     how often that job had been requeued when the cluster began; absent: never
+ * mount-point    there if an agent has made the mount point, and is to remove it
  * program-SIZE   RegionFS, if it was brought along
  * </pre>
  *
@@ -171,6 +172,7 @@ public record WorkDirectory(Path path) {
   }
 
   private void write(String name, Object value) throws IOException {
+    make(); // again, after a cleaner
     // After a power failure, an empty file would keep the host from returning.
     DurableFiles.replace(
         path.resolve(name), Json.write(value).getBytes(StandardCharsets.UTF_8), true);
@@ -224,6 +226,19 @@ public record WorkDirectory(Path path) {
   /** Whether the cluster began before the last of so many restarts of its job. */
   boolean precedes(int restarts) {
     return restarts > 0 && !Files.exists(path.resolve("restarts-" + restarts));
+  }
+
+  Path mountPointMark() {
+    return path.resolve("mount-point");
+  }
+
+  /** This user's other work directories on the same host. */
+  List<WorkDirectory> siblings() throws IOException {
+    return new WorkDirectory(path.resolveSibling(""))
+        .entries("regionfs-up-" + user() + "-*").stream()
+            .filter(other -> !other.equals(path))
+            .map(WorkDirectory::new)
+            .toList();
   }
 
   Path lock() {

@@ -55,7 +55,10 @@ public final class WorkLock implements AutoCloseable {
   /** For the user, after {@link #tryLock} has failed. It differs for each holder. */
   public String refusal() throws IOException {
     String text =
-        "another 'regionfs up', 'down', 'drain' or 'run' is using this mount point: wait for it, or end it";
+        "another 'regionfs up', 'down', 'drain' or 'run' is using this mount point: wait for it, or end it"
+            + (Slurm.ownJob().isEmpty()
+                ? ""
+                : ", or give each job its own, such as /tmp/scratch-$SLURM_JOB_ID");
     try {
       return text + " (here it is process " + Files.readString(work.lock()) + ")";
     } catch (NoSuchFileException e) {

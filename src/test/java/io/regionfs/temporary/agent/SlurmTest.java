@@ -8,6 +8,13 @@ import org.junit.jupiter.api.Test;
 
 class SlurmTest {
   @Test
+  void onlyASlurmThatKnowsExternalLaunchersIsToldOfThem() {
+    assertThat(Slurm.sharingOptions("slurm 23.11.0")).contains("--external-launcher");
+    assertThat(Slurm.sharingOptions("slurm-wlm 23.02.8")).containsExactly("--overlap", "--whole");
+    assertThat(Slurm.sharingOptions("")).containsExactly("--overlap", "--whole");
+  }
+
+  @Test
   void killWaitIsTheSitesOrTheUsualOne() {
     assertThat(Slurm.killWait("KillOnBadExit = 0\nKillWait      = 120 sec\n")).hasSeconds(120);
     assertThat(Slurm.killWait("")).hasSeconds(30);

@@ -6,10 +6,14 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.assertj.core.api.Assumptions.assumeThatThrownBy;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.testing.Polling;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -17,6 +21,26 @@ import org.junit.jupiter.api.io.TempDir;
 class TreeCopyTest {
   /** Like a lost file, it has a size and can be opened, but not read: loopback has no speed. */
   private static final Path UNREADABLE = Path.of("/sys/class/net/lo/speed");
+
+  @Test
+  void anAbortedStageOutLeavesNoUnfinishedCopy(@TempDir Path from, @TempDir Path to)
+      throws Exception {
+    try (RandomAccessFile file = new RandomAccessFile(from.resolve("file").toFile(), "rw")) {
+      file.setLength(1L << 36); // copied as if it had no hole
+    }
+    List<AgentCall.Item> items = List.of(new AgentCall.Item(0, true, List.of("./file"), ""));
+    TreeCopy copier = new TreeCopy(new AtomicLong());
+    Future<AgentCall.Copied> copy =
+        TarPipe.inThread(
+            () ->
+                copier.copy(
+                    new AgentCall.Copy(
+                        "" + from, "" + to, items, true, false, AgentCall.Input.NONE)));
+    Polling.awaitPassed(() -> assertThat(to).isNotEmptyDirectory());
+    copier.abort(Duration.ofMinutes(1));
+    assertThat(to).isEmptyDirectory();
+    assertThatThrownBy(copy::get).hasMessageContaining("interrupted");
+  }
 
   @Test
   void aFileThatCannotBeReadReplacesNothingAndTheOthersAreStagedOut(

@@ -1,0 +1,229 @@
+package io.regionfs.temporary;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import io.regionfs.testing.Polling;
+import io.regionfs.testing.cluster.Shell;
+import io.regionfs.testing.cluster.SshHosts;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Ordinary users on hosts that are shared, hardened and cleaned. */
+@SuppressWarnings("try") // the fixture may be interrupted
+@Tag("full")
+class SiteIT {
+  /** Defines 'as USER COMMAND...', which runs in the user's home. */
+  private static final String AS =
+      """
+      set -e; exec 2>&1; install -d -o guest guest; install -d -o colleague colleague
+      as() { setpriv --reuid $1 --regid $(id -g $1) --clear-groups env -C $1 HOME="$PWD/$1" "${@:2}"; }
+      """;
+
+  private static String on(SshHosts hosts, String host, String script) throws Exception {
+    assumeThat(hosts.on(host, AS + "as guest /usr/bin/test -x '" + Shell.REGIONFS + "'").exit())
+        .as("other users can read the checkout")
+        .isZero();
+    Shell.Result result = hosts.on(host, AS + script);
+    assertThat(result.exit()).as("%s", result.out()).isZero();
+    return result.out();
+  }
+
+  private static void awaitLogs(SshHosts hosts, String text, String... users) {
+    for (String user : users) {
+      Polling.awaitPassed(
+          () -> assertThat(hosts.shared.resolve(user + "/log")).content().contains(text));
+    }
+  }
+
+  private static void awaitSuccess(SshHosts hosts, String... users) {
+    awaitLogs(hosts, "\nexit code ", users);
+    for (String user : users) {
+      assertThat(hosts.shared.resolve(user + "/log")).content().contains("\nexit code 0");
+    }
+  }
+
+  @Test
+  void twoUsersStartTheirJobsAtOnceOnHostsWithAllTraits() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      List<String> both = List.of("gpu01", "gpu02");
+      hosts.startSlurm(SshHosts.hasCgroupsForSlurm());
+      for (String host : both) {
+        on(
+            hosts,
+            host,
+            "for d in /tmp /dev/shm; do mount -o remount,bind,noexec $d; done; mkdir -p /run/user");
+      }
+      on(
+          hosts,
+          "login",
+          """
+          cat >job <<'END'
+          #!/bin/bash
+          #SBATCH --nodes=2 --cpus-per-task=1 --mem=1500M --output=log
+          module() { echo "loaded $2"; }; export -f module
+          install -D -m 755 "$(command -v fusermount)" env/bin/fusermount
+          ln -s /bin/sh env/bin/python; echo beside >beside; ln -s ../beside env/relative; mkdir input
+          export PATH=$PWD/env/bin:$PATH XDG_RUNTIME_DIR=/run/user/$UID _JAVA_OPTIONS='-XX:+UseParallelGC -Xms4g'
+          regionfs run /tmp/scratch-$SLURM_JOB_ID --memory 32M --encrypt --stage-in input --stage-out results -- bash -e ../train
+          echo "exit code $?"
+          END
+          cat >train <<'END'
+          module load cuda; until [ -e ../cleaned ]; do sleep 0.2; done
+          regionfs cache add --keep-links env "$REGIONFS_MOUNT/env"
+          srun "$REGIONFS_MOUNT/env/bin/python" -c 'cd $REGIONFS_MOUNT; echo $(id -un; cat env/relative) >$(hostname)'
+          END
+          as guest sbatch ../job; as colleague sbatch ../job""");
+      awaitLogs(hosts, "loaded cuda", "guest", "colleague");
+      for (String host : both) {
+        on(hosts, host, "install -d -o guest /run/user/1234; rm -r /tmp/regionfs-*");
+      }
+      on(hosts, "login", "touch cleaned");
+      awaitSuccess(hosts, "guest", "colleague");
+      for (String host : both) {
+        assertThat(hosts.shared.resolve("guest/results/" + host)).hasContent("guest beside");
+        assertThat(hosts.shared.resolve("colleague/results/" + host))
+            .hasContent("colleague beside");
+      }
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  void theCommandInheritsWhatItWouldWithoutRun() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String said =
+          on(
+              hosts,
+              "gpu01",
+              """
+          cat >job <<'END'
+          module() { :; }; export -f module; export SHELLOPTS
+          ulimit -Sn 777; umask 027; trap '' HUP PIPE USR1; exec 7</dev/null 200>lock
+          look='tr "\\0" "\\n" </proc/$$/environ | grep -av "^REGIONFS_[MHR]"; cat /proc/self/limits; ls /proc/self/fd
+            grep -E "^(Sig[BI]|Umask)" /proc/self/status'
+          odd=(env --block-signal=WINCH LC_ALL= a.b=$'\\xff\\n' PS1=prompt JAVA_TOOL_OPTIONS=-XX:+UseG1GC)
+          "${odd[@]}" bash -c "$look" >without
+          "${odd[@]}" regionfs run /tmp/r --hosts gpu01 --memory 32M bash -c "$look" >with
+          diff -a without with && grep -ac 777 with && [ ! -e /tmp/r ] || exit
+          regionfs run /tmp/r --hosts gpu01 ./missing; echo "exit code $?"
+          END
+          as guest bash ../job""");
+      assertThat(said).containsOnlyOnce("is up on").contains("command not found", "exit code 127");
+    }
+  }
+
+  @Test
+  void onlyItsUserReachesANodeFromAContainerAndCleanersCostNoResults() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String said =
+          on(
+              hosts,
+              "gpu01",
+              """
+          echo user_allow_other >fuse.conf; mount --bind fuse.conf /etc/fuse.conf
+          cat >container <<'END'
+          mount -t tmpfs none /run; mkdir /run/data; mount --bind /mnt/r/sub /run/data; mount -t tmpfs none /mnt
+          regionfs status; regionfs region /run/data/file; regionfs restart /run/data || echo refused
+          END
+          as guest sh -ec 'regionfs up /mnt/r --hosts gpu01 --memory 32M -o allow_other; mkdir /mnt/r/sub; echo kept >/mnt/r/sub/file'
+          export -f as; unshare -mpf --mount-proc bash -c 'as guest unshare -rmn sh -e ../container'
+          as colleague getfattr -n system.regionfs.control.a:0:eA== /mnt/r || :
+          as guest env XDG_RUNTIME_DIR="$PWD/guest" regionfs restart /mnt/r
+          for directory in /tmp/regionfs-*; do if flock -n $directory true; then echo "unmarked $directory."; fi; done
+          rm -r /tmp/regionfs-*
+          as guest regionfs down /mnt/r --hosts gpu01 --stage-out results""");
+      assertThat(said)
+          .contains("All is well", "outside of any container", "Operation not permitted")
+          .doesNotContainPattern("unmarked .*(1234|gpu01)\\.");
+      assertThat(hosts.shared.resolve("guest/results/sub/file")).hasContent("kept");
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  void rootOfAContainerCannotCommandTheNodeOfItsHost() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String said =
+          on(
+              hosts,
+              "gpu01",
+              """
+          regionfs up /mnt/r --hosts gpu01 --memory 32M
+          unshare -m sh -ec 'mount -t tmpfs none /run; mount -t tmpfs none /tmp/regionfs-up-*-; regionfs status /mnt/r
+            ! setpriv --bounding-set -sys_admin --inh-caps -sys_admin regionfs status /mnt/r'""");
+      assertThat(said)
+          .containsOnlyOnce("All is well")
+          .contains("is not in a RegionFS mount of this user");
+    }
+  }
+
+  @Test
+  void whatEndsAnAgentReachesTheUser() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String said =
+          on(
+              hosts,
+              "login",
+              """
+          mkdir bin; printf '#!/bin/sh\\nREGIONFS_JAVA_OPTS=$OF_HOST exec /bin/sh\\n' >bin/ssh; chmod +x bin/ssh
+          for option in -Xmx2m -Djffi.extract.dir=/proc; do
+            OF_HOST=$option PATH=$PWD/bin:$PATH as guest regionfs run /tmp/r --hosts gpu01 true || :
+          done""");
+      assertThat(said)
+          .containsPattern("gpu01: .*heap")
+          .contains("UnsatisfiedLinkError")
+          .doesNotContain("no progress");
+    }
+  }
+
+  @Test
+  void stepsWithTheirOwnMountsAreRefusedWithACureThatWorks() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      on(
+          hosts,
+          "gpu01",
+          """
+          real=$(readlink -f "${REGIONFS_SLURM:-}/usr/sbin/slurmstepd"); [ -e "$real" ] || exit 0; cp "$real" slurmstepd
+          printf '#!/bin/sh\\nexec unshare --mount --propagation slave %s "$@"\\n' "$PWD/slurmstepd" >step; chmod +x step
+          mount --bind step "$real"; mount --make-shared /mnt""");
+      hosts.startSlurm();
+      on(
+          hosts,
+          "login",
+          """
+          as guest sbatch --output=log --wrap 'regionfs doctor --json
+            regionfs run /mnt/r --memory 32M srun touch ran
+            regionfs run /mnt/r --memory 32M --ssh --stage-out results srun touch /mnt/r/seen; echo "exit code $?"'""");
+      awaitSuccess(hosts, "guest");
+      assertThat(hosts.shared.resolve("guest/log"))
+          .content()
+          .contains("may not see the mount", "would not see /mnt/r")
+          .containsOnlyOnce("is up on");
+      assertThat(hosts.shared.resolve("guest/ran")).doesNotExist();
+      assertThat(hosts.shared.resolve("guest/results/seen")).exists();
+    }
+  }
+
+  @Test
+  void theNextJobRemovesWhatAKilledOneHasLeftAtAnotherMountPoint() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      hosts.startSlurm();
+      String submit =
+          "as guest sbatch --output=log --wrap 'exec regionfs run /tmp/scratch-$SLURM_JOB_ID --memory 32M %s'";
+      on(hosts, "login", submit.formatted("sleep 600"));
+      awaitLogs(hosts, "scratch-1 is up", "guest");
+      on(
+          hosts,
+          "gpu01",
+          "guard=$(echo /tmp/regionfs-up-*/guard-*); kill -KILL ${guard##*-}; scancel 1");
+      Polling.awaitPassed(() -> assertThat(on(hosts, "login", "squeue --noheader")).isEmpty());
+      assertThat(hosts.traces()).contains("/dev/shm/");
+      on(hosts, "login", submit.formatted("true"));
+      awaitLogs(hosts, "scratch-2 is up", "guest");
+      hosts.awaitNoTraces();
+      assertThat(on(hosts, "gpu01", "ls /tmp")).doesNotContain("scratch");
+    }
+  }
+}
