@@ -50,7 +50,7 @@ public final class Exclusions {
   }
 
   public boolean isEmpty() {
-    return matchers.isEmpty();
+    return matchers.isEmpty() && names.isEmpty();
   }
 
   boolean covers(String name) {

@@ -14,7 +14,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * What a regular file shows without being opened.
+ * What a file shows without being opened.
  *
  * @param version of its bytes; empty if it has none
  * @param isWritten whether a program has it open for writing, as far as that is known
@@ -24,12 +24,13 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
 
   /** Empty if the name leads to no regular file. */
   public static Optional<FileStatus> of(int root, String name) throws IOException {
+    return ofAny(root, name).filter(status -> status.stat.isFile());
+  }
+
+  private static Optional<FileStatus> ofAny(int root, String name) throws IOException {
     try (DeepPath at = DeepPath.of(root, name)) {
       FileStat stat = FilesAt.stat(at.directory(), at.path());
-      if (!stat.isFile()) {
-        return Optional.empty();
-      }
-      String version = MountAttributes.version(root, name);
+      String version = stat.isFile() ? MountAttributes.version(root, name) : null;
       return Optional.of(
           new FileStatus(name, stat, Objects.requireNonNullElse(version, ""), "".equals(version)));
     } catch (SystemCallException e) {
@@ -66,13 +67,13 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
     return false;
   }
 
-  /** All regular files below a directory, in no order, and not at one moment. */
+  /** A directory and all that is below it, in no order, and not at one moment. */
   public static Collection<FileStatus> below(int root, Exclusions excluded, Workers workers)
       throws IOException {
     List<String> names = new ArrayList<>();
     new NameFinder(root, excluded, new Progress()).findAll(names::add);
     Collection<FileStatus> found = new ConcurrentLinkedQueue<>();
-    workers.forEach(names, name -> of(root, name).ifPresent(found::add));
+    workers.forEach(names, name -> ofAny(root, name).ifPresent(found::add));
     return found;
   }
 }

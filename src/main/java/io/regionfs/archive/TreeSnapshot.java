@@ -282,6 +282,15 @@ public final class TreeSnapshot implements AutoCloseable {
     return members.stream().map(Member::contents).filter(Objects::nonNull).toList();
   }
 
+  public boolean hasDirectory(String name) {
+    return tree.isDirectory(name);
+  }
+
+  /** Of all names. */
+  public List<FileStatus> statuses() {
+    return tree.files().values().stream().map(HeldFile::status).toList();
+  }
+
   /** The time since the moment. */
   public Duration age() {
     return Duration.ofNanos(System.nanoTime() - momentNanos);

@@ -1,56 +1,78 @@
 package io.regionfs.persist;
 
+import static java.util.stream.Collectors.toSet;
+
+import io.regionfs.archive.FileNames;
 import io.regionfs.archive.FileStatus;
 import io.regionfs.posix.FileStat;
-import io.regionfs.posix.NativeText;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Collectors;
-import java.util.stream.LongStream;
+import java.util.TreeMap;
 
 /**
- * Follows the files of a directory from look to look, to tell logs from checkpoints that are being
- * written. A <em>log</em> is open or grows for some time, and only ever grows slowly. For one
+ * Follows the names of a directory from look to look: when each was written, and whether it is a
+ * <em>log</em>. That is any file which changes all the time, also a summary or a database. For one
  * thread at a time.
  */
 final class Activity {
-  /**
-   * An open file below this size is never large: it may be the log of a job without a checkpoint
-   * yet.
-   */
-  static final long SMALL_BYTES = 1 << 20;
-
+  static final long LARGE_BYTES = 1 << 20;
   private static final long LOG_BYTES_PER_SECOND = 1 << 20;
-
-  /** A large file must be busy at every look for so long. */
-  private static final Duration LARGE_LOG_AGE = Duration.ofMinutes(1);
+  private static final int LOG_CHANGES = 3;
 
   private final QuietRule rule;
-  private Map<String, Seen> seen = Map.of();
+  final NavigableMap<String, Seen> seen = new TreeMap<>();
   private Instant lastLook = Instant.EPOCH;
+  private Instant lastMarker = Instant.MIN;
 
-  /**
-   * @param since when it began to behave as a log
-   * @param changed its change time, but no later than the look that found it: another host's clock
-   *     may be ahead
-   */
-  private record Seen(long size, Instant modified, Instant changed, Instant since, boolean isLog) {}
+  /** What is known of one name. Only {@link Activity} changes it. */
+  static final class Seen {
+    final String name;
+    final String directory;
+    boolean isDirectory;
+    boolean isMarker;
+    boolean isOpen;
+    boolean isLog;
+    boolean wasTruncated;
+    long size;
 
-  /**
-   * @param written the last change of a file that is no log
-   * @param writesLargeFile whether such a file is large, and open for writing
-   * @param unrest why the directory is not quiet; empty if it is
-   */
-  record Look(Set<String> logs, Instant written, boolean writesLargeFile, String unrest) {
-    boolean isQuiet() {
-      return unrest.isEmpty();
+    /** A truncation does not make a large file a small one. */
+    long mostBytes;
+
+    Instant modified = Instant.MIN;
+    Instant changed = Instant.MIN;
+
+    /** Of its last writing. Neither is later than the look: another host's clock may be ahead. */
+    Instant began = Instant.EPOCH;
+
+    Instant ended = Instant.EPOCH;
+
+    /** When it was last opened, or grew fast. */
+    private Instant slowSince = Instant.EPOCH;
+
+    /** The changes since then. */
+    private int edits;
+
+    /** How often it was written anew since the last marker or pause. */
+    private int rewrites;
+
+    Seen(String name, QuietRule rule) {
+      this.name = name;
+      this.directory = FileNames.parent(name);
+      this.isMarker = rule.markers().matches(name);
+    }
+
+    boolean isAfter(Seen other) {
+      return modified.isAfter(other.modified);
+    }
+
+    boolean isLarge() {
+      return mostBytes >= LARGE_BYTES;
     }
   }
 
@@ -62,92 +84,92 @@ final class Activity {
   void startFrom(Manifest base) {
     if (seen.isEmpty()) {
       lastLook = base.header().time();
-      seen = new HashMap<>();
-      long largeBytes = largeBytes(base.files().stream().mapToLong(entry -> entry.file().size()));
       for (Manifest.Entry entry : base.files()) {
-        seen.put(
-            entry.file().name(),
-            new Seen(
-                entry.file().size(),
-                entry.file().modified(),
-                Instant.MAX,
-                entry.file().size() < largeBytes || entry.growing() ? lastLook : Instant.MAX,
-                entry.log()));
+        Seen one = seen.computeIfAbsent(entry.name(), name -> new Seen(name, rule));
+        one.size = one.mostBytes = entry.file().size();
+        one.modified = entry.file().modified();
+        one.began = one.ended = Collections.min(List.of(one.modified, lastLook));
+        one.isLog = entry.log();
       }
     }
   }
 
   Set<String> logs() {
-    return seen.entrySet().stream()
-        .filter(one -> one.getValue().isLog)
-        .map(Map.Entry::getKey)
-        .collect(Collectors.toSet());
+    return seen.values().stream().filter(one -> one.isLog).map(one -> one.name).collect(toSet());
   }
 
-  Look look(Collection<FileStatus> files, Instant now) {
-    long closedBytes = largeBytes(files.stream().mapToLong(file -> file.stat().size()));
-    long openBytes = Math.max(SMALL_BYTES, closedBytes);
-    Map<String, Seen> next = new HashMap<>();
-    List<FileStatus> others = new ArrayList<>();
-    Instant written = Instant.EPOCH;
-    String unrest = "";
-    for (FileStatus file : files) {
-      Seen one =
-          follow(file, file.stat().size() >= (file.isWritten() ? openBytes : closedBytes), now);
-      next.put(file.name(), one);
-      Instant changed = file.isWritten() ? now : one.changed;
-      if (!one.isLog) {
-        others.add(file);
-        if (changed.isAfter(written)) {
-          written = changed;
-          unrest =
-              NativeText.shown(file.name())
-                  + (file.isWritten() ? " was being written" : " had just changed");
-        }
-      }
+  /** A pass could not read this file, because it changed each time. */
+  void onBusy(Seen file, Instant watchedSince) {
+    file.isLog |= file.isOpen && !file.wasTruncated && !file.slowSince.isAfter(watchedSince);
+  }
+
+  void look(Collection<FileStatus> names, Instant now) {
+    seen.keySet().retainAll(names.stream().map(FileStatus::name).collect(toSet()));
+    Instant marker = lastMarker;
+    for (FileStatus status : names) {
+      Seen one = seen.computeIfAbsent(status.name(), name -> new Seen(name, rule));
+      one.isDirectory = status.stat().isDirectory();
+      one.isMarker &= !one.isDirectory;
+      marker = one.isMarker ? Collections.max(List.of(marker, status.stat().modified())) : marker;
     }
-    seen = next;
+    for (FileStatus status : names) {
+      follow(Objects.requireNonNull(seen.get(status.name())), status, marker, now);
+    }
     lastLook = now;
-    boolean writesLargeFile =
-        others.stream().anyMatch(file -> file.isWritten() && file.stat().size() >= openBytes);
-    return new Look(
-        logs(), written, writesLargeFile, isOld(written, rule.time(), now) ? "" : unrest);
+    lastMarker = marker;
   }
 
-  private static long largeBytes(LongStream sizes) {
-    return Math.max(
-        CheckpointShapes.LEAST_BYTES, CheckpointShapes.largeBytes(sizes.max().orElse(0)));
-  }
-
-  private Seen follow(FileStatus file, boolean isLarge, Instant now) {
-    FileStat stat = file.stat();
-    Seen before = seen.get(file.name());
-    boolean isSame =
-        before != null && before.size == stat.size() && before.modified.equals(stat.modified());
-    Instant changed = stat.changed();
-    if (changed.isAfter(now)) {
-      changed = before != null && isSame && before.changed.isBefore(now) ? before.changed : now;
+  private void follow(Seen one, FileStatus status, Instant marker, Instant now) {
+    FileStat stat = status.stat();
+    if (one.isOpen && stat.changed().isBefore(one.changed) && stat.size() < one.size) {
+      return; // its host is lost, so it shows the attributes from before its open
     }
-    boolean isBusy =
-        file.isWritten() || (isLarge ? !isOld(stat.modified(), rule.time(), now) : !isSame);
-    Instant since = now;
-    boolean isLog = false;
-    if (before != null && (isSame || hasGrownSlowly(before.size, stat.size(), isLarge, now))) {
-      since = Collections.min(List.of(before.since, now));
-      isLog = before.isLog || (isBusy && isOld(since, isLarge ? LARGE_LOG_AGE : rule.time(), now));
+    boolean hasChanged = one.size != stat.size() || !one.modified.equals(stat.modified());
+    boolean hasPaused = !one.isOpen && rule.isPause(one.ended, lastLook);
+    if (rule.hasMarkers() ? marker.isAfter(lastMarker) && !one.isLog : hasPaused) {
+      one.rewrites = 0;
     }
-    return new Seen(
-        stat.size(), stat.modified(), changed, isLarge && !isBusy ? Instant.MAX : since, isLog);
+    if (!one.isOpen) {
+      one.slowSince = now;
+      one.edits = 0;
+    }
+    if (hasChanged && !one.modified.equals(Instant.MIN)) {
+      count(one, status, marker.isAfter(lastMarker) && stat.modified().isAfter(marker), now);
+    }
+    if (hasChanged || status.isWritten()) {
+      Instant last = Collections.min(List.of(stat.changed(), now));
+      one.began = one.isOpen ? one.began : last;
+      one.ended = status.isWritten() ? now : last;
+    }
+    one.isOpen = status.isWritten();
+    one.size = stat.size();
+    one.mostBytes = Math.max(one.isLog && !one.wasTruncated ? 0 : one.mostBytes, one.size);
+    one.modified = stat.modified();
+    one.changed = stat.changed();
+    boolean staysOpen = one.isOpen && !one.wasTruncated && rule.isPause(one.slowSince, now);
+    one.isLog |= staysOpen && (!one.isLarge() || one.edits >= LOG_CHANGES);
+    one.isLog = stat.isFile() && !one.isMarker && (one.isLog || one.rewrites >= LOG_CHANGES);
   }
 
-  private boolean hasGrownSlowly(long from, long to, boolean isLarge, Instant now) {
-    long seconds = 1 + Duration.between(lastLook, now).abs().toSeconds();
-    return to > from
-        && to - from <= seconds * LOG_BYTES_PER_SECOND
-        && (!isLarge || to - from <= from);
-  }
-
-  private static boolean isOld(Instant time, Duration age, Instant now) {
-    return !time.isAfter(now.minus(age));
+  private void count(Seen one, FileStatus status, boolean followsNewMarker, Instant now) {
+    long growth = status.stat().size() - one.size;
+    long millis = Math.max(1000, Duration.between(lastLook, now).toMillis());
+    boolean isOpen = status.isWritten();
+    if (growth < 0) {
+      one.isLog &= isOpen;
+      one.wasTruncated |= !one.isLog || one.rewrites >= LOG_CHANGES;
+      one.rewrites++;
+    } else if (one.isOpen && isOpen && followsNewMarker && !one.wasTruncated) {
+      one.rewrites = LOG_CHANGES; // the save has not waited for it
+    } else if (growth > millis * LOG_BYTES_PER_SECOND / 1000) {
+      one.isLog = false;
+      one.slowSince = now;
+      one.edits = 0;
+    } else if (one.isOpen) {
+      one.edits++;
+    } else {
+      one.rewrites++;
+      one.isLog |= growth > 0 && !isOpen && status.stat().size() < LARGE_BYTES;
+    }
   }
 }

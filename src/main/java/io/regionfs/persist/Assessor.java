@@ -1,232 +1,111 @@
 package io.regionfs.persist;
 
-import io.regionfs.archive.ArchivedFile;
-import io.regionfs.archive.FileNames;
 import io.regionfs.archive.FileStatus;
-import io.regionfs.posix.NativeText;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
-import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Decides the {@link Stability} of each state of one directory. For one thread at a time. */
+/** Gives each state of one directory its {@link Manifest.Assessment}. For one thread at a time. */
 final class Assessor {
-  /** A job that writes smaller checkpoints for so long has changed its ways. */
-  private static final Duration LONGEST_SUSPICION = Duration.ofMinutes(15);
-
-  /** A first checkpoint is believed after this time, also if it is rewritten without a pause. */
-  private static final Duration LONGEST_DOUBT = Duration.ofMinutes(1);
-
+  final Activity activity;
   private final QuietRule rule;
-  private final Activity activity;
-  private final Markers markers;
 
-  /** Of the generation that was loaded, until the next one is written. */
-  private @Nullable Stability loaded;
+  /** The times of closed files that looks have seen. One that is gone shows a further save. */
+  private final Set<Instant> witnessed = new HashSet<>();
 
-  private boolean doubtsFirstCheckpoint;
-  private volatile Instant killed = Instant.MAX;
-
-  /**
-   * A state of the directory.
-   *
-   * @param source the directory's id
-   */
-  record State(
-      List<ArchivedFile> members,
-      List<FileStatus> files,
-      Activity.Look look,
-      Instant time,
-      String source) {}
+  private Saves saves = Saves.NONE;
+  private List<Manifest.Entry> lastSave = List.of();
+  private boolean isLastWhole;
+  private @Nullable Manifest recent;
+  private long skipped;
+  private volatile JobState job = JobState.RUNNING;
+  private volatile Instant ended = Instant.MAX;
 
   Assessor(QuietRule rule) {
     this.rule = rule;
     this.activity = new Activity(rule);
-    this.markers = new Markers(rule.markers());
   }
 
-  void onLoaded(Manifest manifest, Stability stability) {
-    activity.startFrom(manifest);
-    loaded = stability;
+  /** What a job has resumed from counts as finished. */
+  void onLoaded(Restore restore, Target target) throws IOException {
+    activity.startFrom(restore.manifest());
+    skipped = restore.skips() ? restore.newest().number() : 0;
+    if (skipped == 0 && !restore.manifest().files().isEmpty()) {
+      new History(target).raise(restore.manifest(), Stability.FINAL);
+    }
+    continueFrom(restore.newest().manifest().orElseThrow(), new History(target));
   }
 
   /** For any thread. */
-  void onJobKilled(Instant time) {
-    killed = time;
+  void onJobEnded(JobState state, Instant time) {
+    job = state;
+    ended = time;
   }
 
-  void onWritten() {
-    loaded = null;
-  }
-
-  Set<String> logsAfter(Optional<Manifest> base) {
-    base.ifPresent(activity::startFrom);
-    return activity.logs();
-  }
-
-  Activity.Look look(Collection<FileStatus> files, Instant now) {
-    Activity.Look look = activity.look(files, now);
-    return rule.hasMarkers()
-        ? new Activity.Look(
-            look.logs(), look.written(), look.writesLargeFile(), markers.unrest(files, look.logs()))
-        : look;
-  }
-
-  /**
-   * @param base the newest generation
-   */
-  Manifest.Assessment assess(State state, JobState job, Optional<Manifest> base, History history)
-      throws IOException {
-    Instant since = state.time;
-    boolean inherited = false;
-    Optional<CheckpointShapes> shapes = Optional.empty();
-    if (base.isPresent()) {
-      Stability before = Objects.requireNonNullElse(loaded, history.stabilityOf(base.get()));
-      if (!before.isAtLeast(Stability.FINAL) && !base.get().files().isEmpty()) {
-        since = base.get().assessment().map(Manifest.Assessment::since).orElse(since);
-      }
-      inherited = before != Stability.QUIET && inherits(state, base.get());
-      shapes = shapes(state, base.get(), history, since);
+  /** The next states follow this generation. */
+  void continueFrom(Manifest newest, History history) throws IOException {
+    activity.startFrom(newest);
+    saves = history.savesOf(newest);
+    saves = skipped == newest.generation() ? saves.withSkipped(skipped) : saves;
+    Optional<Manifest> last = history.read(saves.last(), newest);
+    isLastWhole = last.filter(one -> history.stabilityOf(one).isWhole()).isPresent();
+    lastSave = last.map(history::finishedPart).map(Manifest::entries).orElse(List.of());
+    boolean isRecent = history.stabilityOf(newest) == Stability.RECENT;
+    recent = isRecent && skipped != newest.generation() ? newest : null;
+    if (saves.last() == newest.generation()) {
+      witnessed.clear();
     }
-    Optional<String> cut = findCut(state, shapes);
-    Stability stability = stability(state, job, cut.isPresent(), inherited);
-    doubtsFirstCheckpoint = false;
-    if (stability == Stability.RECENT
-        && job == JobState.RUNNING
-        && state.time.isBefore(since.plus(LONGEST_DOUBT))) {
-      cut =
-          shapes
-              .flatMap(
-                  known ->
-                      known.findFirstCheckpoint(state.time.minus(rule.time()), state.look.logs()))
-              .map(
-                  name ->
-                      NativeText.shown(name) + " was the first of its kind, and had just changed");
-      doubtsFirstCheckpoint = cut.isPresent();
-      stability = cut.isPresent() ? Stability.PARTIAL : stability;
+  }
+
+  SaveRules.Verdict look(Collection<FileStatus> names, Map<String, Instant> missing, Instant now) {
+    activity.look(names, now);
+    Changes changes = new Changes(activity, missing.keySet(), lastSave, rule);
+    if (recent != null && changes.isOnlyFileBegunAgain(recent)) {
+      // The next save shows that this one was finished, although no pause has followed it.
+      saves = saves.withFinished(recent.generation(), true);
+      lastSave = recent.entries();
+      isLastWhole = true;
+      witnessed.clear();
+      changes = new Changes(activity, missing.keySet(), lastSave, rule);
     }
-    String reason = stability.isAtLeast(Stability.FINAL) ? "" : cut.orElse(state.look.unrest());
-    return new Manifest.Assessment(stability, reason, since, state.look.written(), inherited);
+    Changes.only(changes.fresh, one -> !one.isOpen).forEach(one -> witnessed.add(one.modified));
+    boolean runs = now.isBefore(ended);
+    return new SaveRules(changes, missing, rule, runs ? JobState.RUNNING : job, runs ? now : ended)
+        .judge(saves.skips() > 0);
   }
 
-  private Stability stability(State state, JobState job, boolean isCut, boolean inherited) {
-    if (state.members.stream().noneMatch(ArchivedFile::isFile)) {
-      return Stability.RECENT; // only half a checkpoint is worse than none
+  Manifest.Assessment assess(SaveRules.Verdict verdict, long generation) {
+    SaveRules state = verdict.state();
+    Changes changes = state.changes();
+    Saves next = changes.gone.isEmpty() ? saves : saves.withLastReplaced();
+    long fallback = 0;
+    if (verdict.stability().isWhole()) {
+      next = next.withFinished(generation, verdict.hasNewSave());
+    } else if (verdict.stability() == Stability.PARTIAL) {
+      next = verdict.hasNewSave() ? next.withFinished(generation, true) : next;
+      fallback = changes.saved.isEmpty() ? generation : next.last();
+    } else if (isLastWhole && !changes.saved.isEmpty() && !verdict.hasNewSave()) {
+
+      // The save may be finished. So it is given up only if it is the only one, and only once.
+      Set<Instant> others = new HashSet<>(witnessed);
+      changes.fresh.forEach(one -> others.remove(one.modified));
+      fallback = saves.skips() == 0 && others.isEmpty() ? saves.last() : 0;
     }
-    if (job == JobState.SUCCEEDED) {
-      return Stability.QUIET;
-    }
-    if (rule.hasMarkers()) {
-      return state.look.isQuiet() && !isCut ? Stability.QUIET : Stability.PARTIAL;
-    }
-    if (isCut || state.look.writesLargeFile()) {
-      return Stability.PARTIAL;
-    }
-    if (!state.look.isQuiet()) {
-      return job == JobState.WARNED ? Stability.FINAL : Stability.RECENT;
-    }
-    // The half file of a killed writer is quiet too, also during each restart that fails on it.
-    return job == JobState.RUNNING && !inherited ? Stability.QUIET : Stability.FINAL;
-  }
-
-  private static boolean inherits(State state, Manifest base) {
-    boolean wasLoaded =
-        !base.header().source().equals(state.source)
-            || base.assessment().filter(Manifest.Assessment::inherited).isPresent();
-    return wasLoaded
-        && !lastCheckpoint(state.members, state)
-            .isAfter(
-                lastCheckpoint(base.files().stream().map(Manifest.Entry::file).toList(), state));
-  }
-
-  /** Empty if there is nothing to compare with, or if the job has changed its ways. */
-  private static Optional<CheckpointShapes> shapes(
-      State state, Manifest base, History history, Instant since) throws IOException {
-    Instant last = lastCheckpoint(state.members, state);
-    return history
-        .newest(base, Stability.RECENT)
-        .filter(earlier -> last.isBefore(History.endOf(earlier, since).plus(LONGEST_SUSPICION)))
-        .map(earlier -> new CheckpointShapes(earlier, state.members, renamedSince(base, state)));
-  }
-
-  private Optional<String> findCut(State state, Optional<CheckpointShapes> shapes) {
-    return rule.hasMarkers()
-        ? markers
-            .findUnmarked(state.members)
-            .or(() -> shapes.flatMap(CheckpointShapes::findLostHost))
-        : shapes.flatMap(
-            known ->
-                known
-                    .findCut()
-                    .or(() -> findOpen(state, known))
-                    .or(() -> findKilled(state, known)));
-  }
-
-  private static Optional<String> findOpen(State state, CheckpointShapes shapes) {
-    return state.files.stream()
-        .filter(FileStatus::isWritten)
-        .map(FileStatus::name)
-        .filter(name -> !state.look.logs().contains(name) && shapes.isInNewCheckpoint(name))
-        .findFirst()
-        .map(name -> NativeText.shown(name) + " was being written");
-  }
-
-  /** Whether the last state was partial only until the directory is quiet. */
-  boolean doubtsFirstCheckpoint() {
-    return doubtsFirstCheckpoint;
-  }
-
-  /** A first checkpoint cannot be compared with others. But a kill amid its writing shows. */
-  private Optional<String> findKilled(State state, CheckpointShapes shapes) {
-    return state.members.stream()
-        .filter(file -> file.isFile() && !state.look.logs().contains(file.name()))
-        .max(Comparator.comparing(ArchivedFile::modified))
-        .filter(
-            last ->
-                last.size() >= Activity.SMALL_BYTES
-                    && last.modified().isAfter(killed.minus(rule.time()))
-                    && shapes.isUnproven(last))
-        .map(last -> "the job was killed just after a write to " + NativeText.shown(last.name()));
-  }
-
-  /**
-   * The files that got their names after their last write, so their writers had finished them. A
-   * rename changes the times of the inode and of its directory. So does a load, whose files are
-   * older than the generation. A new file of a mount has such times until its first write.
-   */
-  private static Set<String> renamedSince(Manifest base, State state) {
-    Map<String, Instant> directories =
-        state.members.stream()
-            .filter(ArchivedFile::isDirectory)
-            .collect(Collectors.toMap(ArchivedFile::name, ArchivedFile::modified));
-    return state.files.stream()
-        .filter(
-            file -> {
-              Instant written = file.stat().modified();
-              return !file.isWritten()
-                  && file.stat().size() > 0
-                  && written.isAfter(base.header().time())
-                  && file.stat().changed().isAfter(written)
-                  && directories
-                      .getOrDefault(FileNames.parent(file.name()), written)
-                      .isAfter(written);
-            })
-        .map(FileStatus::name)
-        .collect(Collectors.toSet());
-  }
-
-  private static Instant lastCheckpoint(List<ArchivedFile> files, State state) {
-    return CheckpointShapes.newestLarge(
-            files.stream().filter(file -> !state.look.logs().contains(file.name())).toList())
-        .map(ArchivedFile::modified)
-        .orElse(Instant.EPOCH);
+    Duration work = rule.hasMarkers() ? Duration.ZERO : state.span(verdict.unfinished());
+    return new Manifest.Assessment(
+        verdict.stability(),
+        verdict.reason(),
+        state.now().minus(work),
+        state.now(),
+        fallback,
+        verdict.added(),
+        next);
   }
 }

@@ -113,10 +113,8 @@ public final class BucketTarget implements Target {
     }
     if (!probed) {
       throw new RefusedException(
-          "the server of "
-              + this
-              + " does not honour If-None-Match, so two jobs could destroy each other's generations: if only one persists there at a time, give --single-writer",
-          false);
+          "the server of %s does not honour If-None-Match, so two jobs could destroy each other's generations: if only one persists there at a time, give --single-writer",
+          this);
     }
   }
 

@@ -65,12 +65,8 @@ public final class Copier implements AutoCloseable {
           && mailbox.claim(order + Mailbox.BEAT)) {
         CopyTask task = new CopyTask(directory, target, workers);
         Mailbox from = mailbox;
-        orders.put(
-            order,
-            new Running(
-                task,
-                DaemonThreads.start(() -> task.answer(from, order), "regionfs-order"),
-                System.nanoTime()));
+        Thread thread = DaemonThreads.start(() -> task.answer(from, order), "regionfs-order");
+        orders.put(order, new Running(task, thread, System.nanoTime()));
       }
     }
     if (System.nanoTime() - lastBeat > BEAT.toNanos()) {

@@ -9,9 +9,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 
@@ -24,6 +26,9 @@ final class Copiers implements AutoCloseable {
   private static final Duration POLL = Duration.ofMillis(25);
   private static final Duration BEAT_POLL = Duration.ofSeconds(1);
   private static final Duration LONGEST_SILENCE = Duration.ofSeconds(8);
+
+  /** A cache lease of a host that has just died delays an answer by up to 2.5 s. */
+  private static final Duration ROLL_CALL = Duration.ofSeconds(3);
 
   /** A disk may take long for the fsync of a shard. */
   private static final Duration LONGEST_STALL = Duration.ofMinutes(5);
@@ -49,7 +54,7 @@ final class Copiers implements AutoCloseable {
   static Copiers of(Path directory, Target target, Progress progress) {
     try {
       Optional<Mailbox> mailbox = Mailbox.find(directory, target);
-      if (mailbox.isPresent() && RollCall.take(mailbox.get()) > 0) {
+      if (mailbox.isPresent() && !allAnswer(mailbox.get())) {
         progress.warning(
             "",
             "a 'persist --assist' does not answer, so its host's files are copied through this host");
@@ -59,6 +64,34 @@ final class Copiers implements AutoCloseable {
       progress.warning("", "other hosts cannot assist: " + e.getMessage());
       return none();
     }
+  }
+
+  /** Removes what killed copiers have left, before transfers could delay the answers. */
+  private static boolean allAnswer(Mailbox box) throws IOException {
+    List<String> calls =
+        box.names().stream()
+            .filter(name -> name.endsWith(Mailbox.PRESENCE))
+            .map(name -> name.replace(Mailbox.PRESENCE, Mailbox.CALL))
+            .toList();
+    for (String call : calls) {
+      boolean unused = box.claim(call);
+    }
+    Set<String> open = new HashSet<>(calls);
+    long deadline = System.nanoTime() + ROLL_CALL.toNanos();
+    while (!open.isEmpty() && System.nanoTime() - deadline < 0) {
+      LockSupport.parkNanos(POLL.toNanos());
+      if (open.retainAll(box.names())) {
+        deadline = System.nanoTime() + ROLL_CALL.toNanos(); // many hosts answer one after another
+      }
+    }
+    for (String call : open) {
+      box.remove(call.replace(Mailbox.CALL, Mailbox.PRESENCE));
+      box.remove(call);
+    }
+    if (open.size() == calls.size()) {
+      box.removeAll();
+    }
+    return open.isEmpty();
   }
 
   /** Returns false if no copier of another host gets the order. */
@@ -82,14 +115,13 @@ final class Copiers implements AutoCloseable {
     Map<String, Digest> done = new HashMap<>();
     while (true) {
       for (Pending one : List.copyOf(pending)) {
-        one.poll()
-            .ifPresent(
-                answer -> {
-                  done.putAll(answer.done());
-                  warn(one.host, answer.problem());
-                  pending.remove(one);
-                  one.end();
-                });
+        Mailbox.Answer answer = one.poll().orElse(null);
+        if (answer != null) {
+          done.putAll(answer.done());
+          warn(one.host, answer.problem());
+          pending.remove(one);
+          one.end();
+        }
       }
       if (pending.isEmpty()) {
         return done;

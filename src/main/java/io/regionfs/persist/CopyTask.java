@@ -55,7 +55,7 @@ final class CopyTask {
   private Mailbox.Answer run(Mailbox.Order order) {
     try (Lineage opened = new Lineage(directory)) {
       List<Manifest.Entry> files = order.files().stream().map(ManifestFormat::entry).toList();
-      files.forEach(entry -> FileNames.requireBelow(entry.file().name()));
+      files.forEach(entry -> FileNames.requireBelow(entry.name()));
       if (order.plan().isEmpty()) {
         load(opened.directory(), files, order.inodes());
       } else {
@@ -75,23 +75,18 @@ final class CopyTask {
     workers.forEach(
         files,
         entry -> {
-          Reservation empty =
-              new Reservation(entry.file(), inodes.getOrDefault(entry.file().name(), 0L));
+          Reservation empty = new Reservation(entry.file(), inodes.getOrDefault(entry.name(), 0L));
           try (GenerationReader reader = GenerationReader.at(stored, entry)) {
             empty.fill(root, reader, progress);
           }
-          done.put(entry.file().name(), entry.digest());
+          done.put(entry.name(), entry.digest());
         });
   }
 
   @SuppressWarnings("try") // the guard works by itself
   private void send(int root, List<Manifest.Entry> files, String plan) throws IOException {
-    byte[] planned =
-        read(plan)
-            .orElseThrow(
-                () ->
-                    new IOException(
-                        target + " lacks the plan of the pass: give all hosts the same target"));
+    String unshared = target + " lacks the plan of the pass: give all hosts the same target";
+    byte[] planned = read(plan).orElseThrow(() -> new IOException(unshared));
     Map<String, HeldFile> held = new ConcurrentHashMap<>();
     try {
       HoldPolicy policy = new HoldPolicy();
@@ -99,7 +94,7 @@ final class CopyTask {
           files,
           entry ->
               policy
-                  .openVersion(root, entry.file().name(), entry.version())
+                  .openVersion(root, entry.name(), entry.version())
                   .ifPresent(file -> held.put(entry.key(), file)));
       try (MemoryGuard guard = new MemoryGuard(root, held.values())) {
         workers.forEach(held.entrySet(), file -> send(file.getValue(), file.getKey()));

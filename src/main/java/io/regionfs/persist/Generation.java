@@ -8,30 +8,26 @@ import java.util.HexFormat;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.TreeSet;
-import org.jspecify.annotations.Nullable;
 
-/** A manifest as it was read from a target. It may be damaged. */
-public final class Generation {
-  private final long number;
-  private final String fingerprint;
-  private final boolean hasMark;
-  private @Nullable Manifest manifest;
-  private String problem = "";
-
-  Generation(long number, byte[] bytes) {
-    this.number = number;
-    this.fingerprint =
-        number + "-" + HexFormat.of().toHexDigits(Checksum.of(ByteBuffer.wrap(bytes)));
-    this.hasMark = ManifestFormat.hasMark(bytes);
+/**
+ * A manifest as it was read from a target. It may be damaged, and then has a problem instead.
+ *
+ * @param fingerprint differs for the generations of all targets
+ * @param hasMark whether RegionFS has written it
+ */
+public record Generation(
+    long number, String fingerprint, boolean hasMark, Optional<Manifest> manifest, String problem) {
+  static Generation of(long number, byte[] bytes) {
+    String print = number + "-" + HexFormat.of().toHexDigits(Checksum.of(ByteBuffer.wrap(bytes)));
     try {
       Manifest read = ManifestFormat.read(bytes);
-      if (read.generation() == number) {
-        manifest = read;
-      } else {
-        problem = "it is a copy of " + read.key();
+      if (read.generation() != number) {
+        throw new IllegalArgumentException("it is a copy of " + read.key());
       }
+      return new Generation(number, print, true, Optional.of(read), "");
     } catch (IllegalArgumentException e) {
-      problem = String.valueOf(e.getMessage());
+      String why = Keys.manifest(number) + " cannot be used, as " + e.getMessage();
+      return new Generation(number, print, ManifestFormat.hasMark(bytes), Optional.empty(), why);
     }
   }
 
@@ -49,7 +45,7 @@ public final class Generation {
   /** Empty if there is no such generation. */
   public static Optional<Generation> read(Target target, long number) throws IOException {
     try {
-      return Optional.of(new Generation(number, target.read(Keys.manifest(number))));
+      return Optional.of(of(number, target.read(Keys.manifest(number))));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
@@ -71,27 +67,8 @@ public final class Generation {
     return Optional.empty();
   }
 
-  public long number() {
-    return number;
-  }
-
-  /** Empty if there is a {@link #problem}. */
-  public Optional<Manifest> manifest() {
-    return Optional.ofNullable(manifest);
-  }
-
-  /** Why there is no manifest. */
-  public String problem() {
-    return Keys.manifest(number) + " cannot be used, as " + problem;
-  }
-
-  /** Differs for the generations of all targets. */
-  String fingerprint() {
-    return fingerprint;
-  }
-
-  /** Whether RegionFS has written it. */
-  boolean hasMark() {
-    return hasMark;
+  /** Empty if it is missing or damaged. */
+  static Optional<Manifest> manifestOf(Target target, long number) throws IOException {
+    return read(target, number).flatMap(Generation::manifest);
   }
 }

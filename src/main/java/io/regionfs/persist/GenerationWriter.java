@@ -50,20 +50,20 @@ final class GenerationWriter {
   }
 
   /** Empty if a copier has left files to another pass. */
-  Optional<Generation> write(Pass pass, Manifest.Header header, Copiers copiers, Progress sent)
-      throws IOException {
+  Optional<Generation> write(Pass pass, Copiers copiers, Progress sent) throws IOException {
     try {
       if (!store(pass, copiers, sent)) {
         return Optional.empty();
       }
-      Optional<Generation> written = commit(new Manifest(header, pass.entries()));
+      Optional<Generation> written = commit(target, pass.manifest());
       if (written.isPresent()) {
+        leftovers = List.of();
         return written;
       }
     } catch (IOException e) {
       // The winner of a race prunes our directories and uploads, and the files that we link.
       if (BucketTarget.isOutage(e)
-          || Generation.numbers(target).ceiling(header.generation()) == null) {
+          || Generation.numbers(target).ceiling(pass.generation()) == null) {
         throw e;
       }
     }
@@ -77,8 +77,7 @@ final class GenerationWriter {
     try {
       boolean isComplete = pass.store(copiers, sent);
       if (isComplete) {
-        failedPasses
-            .clear(); // even a commit that fails may take effect, and then needs their files
+        failedPasses.clear(); // even a failed commit may take effect, and needs their files
       }
       return isComplete;
     } finally {
@@ -113,24 +112,13 @@ final class GenerationWriter {
     Optional<Manifest> newest = base;
     if (target.list(Keys.PLANS).keySet().stream()
         .anyMatch(key -> Keys.generationOf(key).orElse(0) == number)) {
-      Manifest again =
-          base.isPresent()
-              ? base.get().repeatedBy(Keys.newPass(number), source)
-              : new Manifest(
-                  new Manifest.Header(
-                      number,
-                      Keys.newPass(number),
-                      "",
-                      source,
-                      Instant.now(),
-                      keep,
-                      null,
-                      List.of()),
-                  List.of());
-      newest = commit(again).flatMap(Generation::manifest);
+      var none = new Manifest.Header(0, "", "", source, Instant.now(), keep, null, List.of());
+      Manifest last = base.orElse(new Manifest(none, List.of()));
+      Manifest again = last.repeatedAfter(last, source, last.header().assessment());
+      newest = commit(target, again).flatMap(Generation::manifest);
       if (newest.isPresent() && base.isPresent()) {
         History history = new History(target);
-        var unused = history.raise(again, history.stabilityOf(base.get()));
+        history.raise(again, history.stabilityOf(base.get()));
       }
     }
     if (newest.isPresent()) {
@@ -140,10 +128,10 @@ final class GenerationWriter {
   }
 
   /** Empty if another pass has written this generation. */
-  private Optional<Generation> commit(Manifest manifest) throws IOException {
+  static Optional<Generation> commit(Target target, Manifest manifest) throws IOException {
     long number = manifest.generation();
     byte[] bytes = ManifestFormat.write(manifest);
-    Generation written = new Generation(number, bytes);
+    Generation written = Generation.of(number, bytes);
     if (Generation.numbers(target).ceiling(number) == null) {
       target.create(manifest.key(), bytes); // a repeated request finds the key taken by the first
     }
@@ -151,9 +139,7 @@ final class GenerationWriter {
         Generation.read(target, number)
             .filter(stored -> stored.fingerprint().equals(written.fingerprint()))
             .isPresent();
-    if (isStored && isNewestOrContinued(manifest)) {
-
-      leftovers = List.of();
+    if (isStored && isNewestOrContinued(target, manifest)) {
       return Optional.of(written);
     }
     if (isStored) {
@@ -163,17 +149,15 @@ final class GenerationWriter {
   }
 
   /** False if the number was free only because another writer had pruned its generation. */
-  private boolean isNewestOrContinued(Manifest manifest) throws IOException {
+  private static boolean isNewestOrContinued(Target target, Manifest manifest) throws IOException {
     Long next = Generation.numbers(target).higher(manifest.generation());
     return next == null
-        || Generation.read(target, next)
-            .flatMap(Generation::manifest)
+        || Generation.manifestOf(target, next)
             .filter(later -> later.header().previous().equals(manifest.header().pass()))
             .isPresent();
   }
 
   static final class OvertakenException extends IOException {
-    private static final long serialVersionUID = 1;
 
     OvertakenException() {
       super("another 'persist' keeps writing generations to the target first: end one of the two");

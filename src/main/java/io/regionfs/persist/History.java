@@ -1,13 +1,15 @@
 package io.regionfs.persist;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
-import java.util.Collections;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -18,7 +20,8 @@ import java.util.stream.Stream;
  * one that differs.
  */
 public final class History {
-  private static final Pattern MARK = Pattern.compile("(.*)\\.(?:recent|final|quiet)");
+  private static final Pattern MARK =
+      Pattern.compile(Keys.PLANS + "(\\d{8,18})-\\p{XDigit}{16}\\.(?:recent|final|quiet)");
 
   private final Target target;
   private final Set<String> plans;
@@ -42,77 +45,76 @@ public final class History {
   }
 
   /** Returns the stability that the generation has now. */
+  @CanIgnoreReturnValue
   Stability raise(Manifest manifest, Stability to) throws IOException {
     Stability known = stabilityOf(manifest);
-    if (known.isAtLeast(to)
-        || Keys.passOf(Keys.PLANS + manifest.header().pass())
-            .filter(manifest.header().pass()::equals)
-            .isEmpty()) {
+    if (!to.isWhole() || known.compareTo(to) >= 0 || !MARK.matcher(mark(manifest, to)).matches()) {
       return known;
     }
     target.create(mark(manifest, to), new byte[0]);
     return to;
   }
 
-  /** This generation, or the newest before it, that is at least so stable. */
-  Optional<Manifest> newest(Manifest from, Stability least) throws IOException {
-    if (stabilityOf(from).isAtLeast(least)) {
-      return Optional.of(from);
+  /** Empty if it is gone or damaged. */
+  Optional<Manifest> read(long number, Manifest known) throws IOException {
+    if (number == 0 || number == known.generation()) {
+      return Optional.of(known).filter(any -> number > 0);
     }
-    for (long number :
-        Generation.numbers(target).headSet(from.generation(), false).descendingSet()) {
-      Optional<Manifest> found =
-          Generation.read(target, number)
-              .flatMap(Generation::manifest)
-              .filter(older -> stabilityOf(older).isAtLeast(least));
-      if (found.isPresent()) {
-        return found;
+    return Generation.manifestOf(target, number);
+  }
+
+  Saves savesOf(Manifest manifest) throws IOException {
+    Manifest.Assessment written = manifest.header().assessment();
+    Saves saves = written == null ? null : written.saves();
+    if (written != null && saves != null) {
+      return stabilityOf(manifest).isWhole()
+          ? saves.withFinished(manifest.generation(), !written.reason().isEmpty())
+          : saves;
+    }
+    saves = Saves.NONE; // earlier releases have noted none
+    for (long number : Generation.numbers(target).headSet(manifest.generation(), true)) {
+      if (read(number, manifest)
+          .filter(one -> !one.files().isEmpty() && stabilityOf(one).isWhole())
+          .isPresent()) {
+        saves = saves.withFinished(number, true);
       }
     }
-    return Optional.empty();
+    return saves;
+  }
+
+  /** Without the names that an unfinished save has added. */
+  Manifest finishedPart(Manifest manifest) {
+    Set<String> added = manifest.assessment().map(Manifest.Assessment::unfinished).orElse(Set.of());
+    Predicate<String> isAdded = name -> Changes.upwards(name).anyMatch(added::contains);
+    List<Manifest.Entry> entries = new ArrayList<>(manifest.entries());
+    entries.removeIf(entry -> isAdded.test(entry.name()));
+    entries.removeIf(entry -> isAdded.test(Objects.requireNonNullElse(entry.file().sameAs(), "")));
+    return stabilityOf(manifest).isWhole() ? manifest : new Manifest(manifest.header(), entries);
   }
 
   /**
-   * The generation from which a job resumes.
+   * The generation from whose finished part a job resumes, if not from all of the newest.
    *
-   * @param mostLost for how long the job may have gone on writing after an older one
+   * @param mostLost for how long the job may have been writing what is given up
    */
-  Manifest resumable(Manifest newest, Duration mostLost) throws IOException {
+  Optional<Manifest> fallback(Manifest newest, Duration mostLost) throws IOException {
     Manifest.Assessment last = newest.header().assessment();
-    if (last == null || mostLost.isZero()) {
-      return newest;
+    if (last == null
+        || stabilityOf(newest).isWhole()
+        || mostLost.isZero()
+        || last.written().isAfter(last.since().plus(mostLost))) {
+      return Optional.empty();
     }
-    for (Stability least : List.of(Stability.FINAL, Stability.RECENT)) {
-      Optional<Manifest> found =
-          newest(newest, least)
-              .filter(older -> !last.written().isAfter(endOf(older, last.since()).plus(mostLost)));
-      if (found.isPresent()) {
-        return found.get();
-      }
-    }
-    return newest;
-  }
-
-  /**
-   * A quiet state lasts until the next generation, however long the job computes or waits in a
-   * queue.
-   */
-  static Instant endOf(Manifest older, Instant unquietSince) {
-    return Collections.max(List.of(older.header().time(), unquietSince));
+    return read(last.saves() == null ? savesOf(newest).last() : last.fallback(), newest);
   }
 
   /** The marks of generations that are gone. */
   List<String> staleMarks() throws IOException {
     Set<Long> present = Generation.numbers(target);
     return plans.stream()
-        .filter(
-            key -> {
-              Matcher mark = MARK.matcher(key);
-              return mark.matches()
-                  && key.lastIndexOf('/') < Keys.PLANS.length()
-                  && Keys.generationOf(mark.group(1)).stream()
-                      .anyMatch(number -> !present.contains(number));
-            })
+        .map(MARK::matcher)
+        .filter(mark -> mark.matches() && !present.contains(Long.valueOf(mark.group(1))))
+        .map(Matcher::group)
         .toList();
   }
 }

@@ -5,7 +5,11 @@ public enum JobState {
   RUNNING,
   /** It has exited with 0. */
   SUCCEEDED,
-  /** It has ended in another way after a warning, at which jobs save a checkpoint. */
+  /** It has ended without SIGKILL after a warning, at which jobs save a checkpoint. */
   WARNED,
-  FAILED
+  FAILED;
+
+  boolean isOrderly() {
+    return this == SUCCEEDED || this == WARNED;
+  }
 }

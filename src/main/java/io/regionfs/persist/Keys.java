@@ -17,6 +17,7 @@ import java.util.regex.Pattern;
  * manifests/00000007.jsonl           generation 7 is complete
  * plans/00000007-RANDOM              a line "SIZE KEY" for each file that the pass may write
  * plans/00000007-RANDOM.quiet        generation 7 has turned out quiet, see {@link History}
+ * plans/writer-TIME-RANDOM           a process persists here, see {@link Claim}
  * files/00000007-RANDOM/PATH         a file
  * files/00000007-RANDOM.other/INDEX  a file whose path would not do as a key
  * </pre>

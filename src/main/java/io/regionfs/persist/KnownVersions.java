@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.regionfs.archive.Checksum;
 import io.regionfs.archive.Digest;
 import io.regionfs.archive.FileStatus;
+import io.regionfs.archive.Progress;
 import io.regionfs.archive.Workers;
 import java.io.IOException;
 import java.time.Duration;
@@ -15,6 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
@@ -28,8 +30,12 @@ record KnownVersions(Lineage lineage, Workers workers) {
   private static final Duration CLOSE_DELAY = Duration.ofSeconds(2);
 
   /** Notes the versions of the files that have just been loaded. */
-  void onLoaded(Generation newest, Manifest loaded) throws IOException {
-    note(newest, loaded, versionsNow(loaded, CLOSE_DELAY));
+  void onLoaded(Generation newest, Manifest loaded, Progress progress) {
+    try {
+      note(newest, loaded, versionsNow(loaded, CLOSE_DELAY));
+    } catch (IOException e) {
+      progress.warning("", "the next 'persist' will read all files: " + e.getMessage());
+    }
   }
 
   /**
@@ -37,12 +43,9 @@ record KnownVersions(Lineage lineage, Workers workers) {
    * @param versions by name, of files that are as in the manifest
    */
   void note(Generation newest, Manifest manifest, Map<String, String> versions) throws IOException {
-    if (manifest.files().stream()
-        .anyMatch(
-            entry ->
-                !versions
-                    .getOrDefault(entry.file().name(), entry.version())
-                    .equals(entry.version()))) {
+    Predicate<Manifest.Entry> isAsStored =
+        one -> one.version().equals(versions.getOrDefault(one.name(), one.version()));
+    if (!manifest.files().stream().allMatch(isAsStored)) {
       String sums =
           groups(manifest).stream()
               .map(group -> sum(group, versions))
@@ -61,9 +64,7 @@ record KnownVersions(Lineage lineage, Workers workers) {
     }
     long number = Long.parseLong(note.get(1));
     Optional<Manifest> manifest =
-        number == newest.number()
-            ? newest.manifest()
-            : Generation.read(target, number).flatMap(Generation::manifest);
+        number == newest.number() ? newest.manifest() : Generation.manifestOf(target, number);
     Map<String, Digest> known = new HashMap<>();
     if (manifest.isPresent()) {
       Map<String, String> versions = versionsNow(manifest.get(), Duration.ZERO);
@@ -71,8 +72,8 @@ record KnownVersions(Lineage lineage, Workers workers) {
       groups(manifest.get()).stream()
           .filter(group -> sums.contains(sum(group, versions)))
           .flatMap(List::stream)
-          .filter(entry -> versions.containsKey(entry.file().name()))
-          .forEach(entry -> known.put(versions.get(entry.file().name()), entry.digest()));
+          .filter(entry -> versions.containsKey(entry.name()))
+          .forEach(entry -> known.put(versions.get(entry.name()), entry.digest()));
     }
     return known;
   }
@@ -83,7 +84,7 @@ record KnownVersions(Lineage lineage, Workers workers) {
     workers.forEach(
         manifest.files(),
         entry ->
-            FileStatus.afterClose(lineage.directory(), entry.file().name(), deadline)
+            FileStatus.afterClose(lineage.directory(), entry.name(), deadline)
                 .filter(
                     now ->
                         !now.version().isEmpty()
@@ -115,11 +116,9 @@ record KnownVersions(Lineage lineage, Workers workers) {
 
   private static String sum(List<Manifest.Entry> group, Map<String, String> versions) {
     Checksum sum = new Checksum();
-    group.forEach(
-        entry ->
-            sum.add(
-                UTF_8.encode(
-                    entry.key() + " " + versions.getOrDefault(entry.file().name(), "") + "\n")));
+    for (Manifest.Entry entry : group) {
+      sum.add(UTF_8.encode(entry.key() + " " + versions.getOrDefault(entry.name(), "") + "\n"));
+    }
     return Long.toUnsignedString(sum.value(), Character.MAX_RADIX);
   }
 }

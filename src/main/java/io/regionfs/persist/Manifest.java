@@ -6,6 +6,7 @@ import io.regionfs.posix.NativeText;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,17 +32,28 @@ public record Manifest(Header header, List<Entry> entries) {
       Instant time,
       int keep,
       @Nullable Assessment assessment,
-      List<String> hosts) {}
+      List<String> hosts) {
+    Header withPass(String other) {
+      return new Header(generation, other, previous, source, time, keep, assessment, hosts);
+    }
+  }
 
   /**
    * @param stability when it was written; {@link History} knows if it has risen since
    * @param reason why it is not quiet, for people
-   * @param since the time of the first generation after the last final or quiet state
-   * @param written the last change of a file that is no log
-   * @param inherited whether its large files were loaded from a generation that was not quiet
+   * @param since when the unfinished save began; {@code written} is when it ended
+   * @param fallback the generation that a job loads in place of this one; 0 if there is none
+   * @param unfinished the names that a fallback to this generation leaves out
+   * @param saves null if 0.7.0 has written it
    */
   public record Assessment(
-      Stability stability, String reason, Instant since, Instant written, boolean inherited) {}
+      Stability stability,
+      String reason,
+      Instant since,
+      Instant written,
+      long fallback,
+      Set<String> unfinished,
+      @Nullable Saves saves) {}
 
   /**
    * @param key where the bytes of a regular file are; empty for other entries
@@ -63,12 +75,13 @@ public record Manifest(Header header, List<Entry> entries) {
       this(file, key, checksum, growing, false, "", "");
     }
 
+    /** For a file that grows no more. */
     Entry withKey(String other) {
-      return new Entry(file, other, checksum, growing, log, version, home);
+      return new Entry(file, other, checksum, false, log, version, home);
     }
 
-    Entry asEnded() {
-      return new Entry(file, key, checksum, false, log, version, home);
+    public String name() {
+      return file.name();
     }
 
     Digest digest() {
@@ -104,24 +117,16 @@ public record Manifest(Header header, List<Entry> entries) {
 
   /** The paths of the growing files, for people. */
   public List<String> growing() {
-    return entries.stream()
-        .filter(Entry::growing)
-        .map(e -> NativeText.shown(e.file.name()))
-        .toList();
+    return entries.stream().filter(Entry::growing).map(Entry::name).map(NativeText::shown).toList();
   }
 
-  /** The same state as the next generation. */
-  Manifest repeatedBy(String pass, String source) {
+  /** The same state, as the generation after another. */
+  Manifest repeatedAfter(Manifest newest, String source, @Nullable Assessment state) {
+    long number = newest.generation() + 1;
+    String pass = Keys.newPass(number);
+    String previous = newest.header.pass;
     return new Manifest(
-        new Header(
-            generation() + 1,
-            pass,
-            header.pass,
-            source,
-            header.time,
-            header.keep,
-            header.assessment,
-            header.hosts),
+        new Header(number, pass, previous, source, header.time, header.keep, state, header.hosts),
         entries);
   }
 

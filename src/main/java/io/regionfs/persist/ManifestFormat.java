@@ -3,6 +3,7 @@ package io.regionfs.persist;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.gson.Gson;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
@@ -26,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -36,6 +38,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ManifestFormat {
   private static final String FORMAT = "regionfs-generation";
+  private static final Gson GSON = new Gson();
   private static final int VERSION = 1;
   private static final String BASE64 = "Base64";
   private static final Map<Integer, String> TYPES =
@@ -112,7 +115,10 @@ final class ManifestFormat {
       json.addProperty("reason", assessment.reason());
       json.addProperty("since", assessment.since().toString());
       json.addProperty("written", assessment.written().toString());
-      json.addProperty("inherited", assessment.inherited());
+      json.addProperty("inherited", false); // 0.7.0 demands it
+      json.addProperty("fallback", assessment.fallback());
+      putBytes(json, "unfinished", String.join("\0", assessment.unfinished()));
+      json.add("saves", GSON.toJsonTree(assessment.saves()));
     }
     putBytes(json, "hosts", header.hosts().isEmpty() ? null : String.join("\n", header.hosts()));
     return json;
@@ -236,7 +242,9 @@ final class ManifestFormat {
         field(json, "reason").getAsString(),
         Instant.parse(field(json, "since").getAsString()),
         Instant.parse(field(json, "written").getAsString()),
-        field(json, "inherited").getAsBoolean());
+        number(json, "fallback"),
+        Set.copyOf(List.of(bytes(json, "unfinished").orElse("").split("\0", -1))),
+        GSON.fromJson(json.get("saves"), Saves.class));
   }
 
   static Manifest.Entry entry(JsonObject json) {

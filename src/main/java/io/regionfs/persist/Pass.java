@@ -15,7 +15,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -27,27 +26,30 @@ import org.jspecify.annotations.Nullable;
 
 /** One attempt to store the files of a snapshot. For one thread. */
 final class Pass {
+  private final Manifest.Header header;
   private final String name;
   private final Target target;
   private final Workers workers;
   private final List<Item> items = new ArrayList<>();
 
   /** A member of the snapshot. One worker at a time changes it. */
-  private static final class Item {
+  private final class Item {
     final TreeSnapshot.Member member;
     final String ownKey;
     final boolean isLog;
 
-    /** Stands in for a lost file. */
-    Manifest.@Nullable Entry kept;
+    /** Stands in for a missing file. */
+    final Manifest.@Nullable Entry kept;
 
     /** Where the target has the bytes; empty if it has none. */
-    String key = "";
+    String key;
 
-    Item(TreeSnapshot.Member member, String ownKey, boolean isLog) {
+    Item(TreeSnapshot.Member member, boolean isLog, Manifest.@Nullable Entry kept) {
       this.isLog = isLog;
       this.member = member;
-      this.ownKey = ownKey;
+      this.ownKey = Keys.file(/* pass= */ name, /* name= */ member.file().name(), items.size());
+      this.kept = kept;
+      this.key = kept == null ? "" : kept.key();
     }
 
     HeldFile file() {
@@ -73,54 +75,53 @@ final class Pass {
     }
   }
 
-  Pass(long generation, TreeSnapshot snapshot, Set<String> logs, Target target, Workers workers) {
-    this.name = Keys.newPass(generation);
+  /**
+   * A generation before it is written.
+   *
+   * @param header without a pass
+   * @param standIns the stored copies of files that the snapshot lacks
+   */
+  record Draft(
+      Manifest.Header header,
+      TreeSnapshot snapshot,
+      Set<String> logs,
+      List<Manifest.Entry> standIns) {}
+
+  /**
+   * @param stored files with the bytes of these entries are not sent
+   */
+  Pass(Draft draft, List<Manifest.Entry> stored, Target target, Workers workers)
+      throws IOException {
+    this.name = Keys.newPass(draft.header.generation());
+    this.header = draft.header.withPass(name);
     this.target = target;
     this.workers = workers;
-    for (TreeSnapshot.Member member : snapshot.members()) {
-      items.add(
-          new Item(
-              member,
-              Keys.file(name, member.file().name(), items.size()),
-              logs.contains(member.file().name())));
+    for (TreeSnapshot.Member member : draft.snapshot.members()) {
+      items.add(new Item(member, draft.logs.contains(member.file().name()), null));
     }
+    for (Manifest.Entry entry : draft.standIns) {
+      if (draft.snapshot.hasDirectory(FileNames.parent(entry.name()))) {
+        items.add(new Item(new TreeSnapshot.Member(entry.file(), null), entry.log(), entry));
+      }
+    }
+    items.sort(Comparator.comparing(item -> item.member.file().name()));
+    reuse(stored);
   }
 
   String name() {
     return name;
   }
 
-  /** Adds stored files that the snapshot lacks, unless their directories are gone. */
-  void keep(List<Manifest.Entry> stored) {
-    Set<String> directories =
-        items.stream()
-            .map(item -> item.member.file())
-            .filter(ArchivedFile::isDirectory)
-            .map(ArchivedFile::name)
-            .collect(Collectors.toSet());
-    for (Manifest.Entry entry : stored) {
-      String path = entry.file().name();
-      if (directories.contains(FileNames.parent(path))) {
-        Item item =
-            new Item(
-                new TreeSnapshot.Member(entry.file(), null),
-                Keys.file(/* pass= */ name, /* name= */ path, items.size()),
-                entry.log());
-        item.kept = entry;
-        item.key = entry.key();
-        items.add(item);
-      }
-    }
-    items.sort(Comparator.comparing(item -> item.member.file().name()));
+  long generation() {
+    return header.generation();
   }
 
-  /** Chooses the files that need not be sent, because these entries have their bytes. */
-  void reuse(List<Manifest.Entry> stored) throws IOException {
+  private void reuse(List<Manifest.Entry> stored) throws IOException {
     readLookalikes(stored);
     Map<Manifest.Contents, Map<String, String>> keys = new HashMap<>();
     for (Manifest.Entry entry : stored) {
       keys.computeIfAbsent(entry.contents(), any -> new HashMap<>(2))
-          .putIfAbsent(entry.file().name(), entry.key());
+          .putIfAbsent(entry.name(), entry.key());
     }
     for (Item item : files(one -> one.file().digest().isPresent())) {
       Map<String, String> byName = keys.get(item.entry().contents());
@@ -205,17 +206,13 @@ final class Pass {
 
   private void sendVersioned(Copiers copiers, Progress sent) throws IOException {
     List<Item> missing = files(item -> item.key.isEmpty());
-    Set<String> assisting = new HashSet<>();
-    missing.stream()
-        .collect(Collectors.groupingBy(item -> item.file().home()))
-        .forEach(
-            (host, share) -> {
-              if (copiers.order(host, () -> orderOf(share))) {
-                assisting.add(host);
-              }
-            });
+    Map<String, List<Item>> unordered =
+        missing.stream().collect(Collectors.groupingBy(item -> item.file().home()));
+    unordered
+        .entrySet()
+        .removeIf(one -> copiers.order(one.getKey(), () -> orderOf(one.getValue())));
     workers.forEach(
-        missing.stream().filter(item -> !assisting.contains(item.file().home())).toList(),
+        Changes.only(missing, item -> unordered.containsKey(item.file().home())),
         item -> send(item, sent));
     Map<String, Digest> done = copiers.await();
     for (Item item : missing) {
@@ -275,8 +272,8 @@ final class Pass {
         .toList();
   }
 
-  List<Manifest.Entry> entries() {
-    return items.stream().map(Item::entry).toList();
+  Manifest manifest() {
+    return new Manifest(header, items.stream().map(Item::entry).toList());
   }
 
   /** The files whose bytes are in the target so far. */

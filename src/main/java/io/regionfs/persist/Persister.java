@@ -1,6 +1,5 @@
 package io.regionfs.persist;
 
-import com.google.errorprone.annotations.FormatMethod;
 import io.regionfs.archive.Digest;
 import io.regionfs.archive.EvictionAttributes;
 import io.regionfs.archive.Exclusions;
@@ -21,7 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
-import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -29,8 +28,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -41,6 +39,8 @@ import org.jspecify.annotations.Nullable;
 public final class Persister implements AutoCloseable {
   private static final int DEFAULT_KEEP = 3;
   private static final int MOST_PASSES = 5;
+  private static final int WATCHES = 4;
+  private static final Duration WATCH_PAUSE = Duration.ofMillis(250);
 
   private final Path directory;
   private final Target target;
@@ -48,24 +48,17 @@ public final class Persister implements AutoCloseable {
   private final InstantSource clock;
   private final Workers workers = new Workers();
   private final Pruner pruner;
-
   private final GenerationWriter writer;
   private final Assessor assessor;
-
-  /** What the last pass has seen. */
-  private Activity.@Nullable Look lastLook;
+  private final MissingFiles missing = new MissingFiles();
 
   /** Of the latest attempt of this call. */
   private volatile @Nullable HoldPolicy running;
 
-  private volatile JobState job = JobState.RUNNING;
   private boolean force;
 
   /** Whether passes first look for lost files. That opens each new file once more. */
   private boolean expectsLosses;
-
-  /** Of the latest attempt. */
-  private LostFiles lost = LostFiles.NONE;
 
   /** The newest generation that is known to be of this directory, and where that was then. */
   private volatile @Nullable Generation own;
@@ -84,10 +77,6 @@ public final class Persister implements AutoCloseable {
       boolean force,
       boolean ownsMount,
       QuietRule quiet) {
-    public Options(@Nullable Integer keep, Exclusions excluded, boolean force, boolean ownsMount) {
-      this(keep, excluded, force, ownsMount, QuietRule.DEFAULT);
-    }
-
     public Options {
       if (keep != null && keep < 1) {
         throw new IllegalArgumentException("at least 1 generation must be kept");
@@ -109,7 +98,7 @@ public final class Persister implements AutoCloseable {
 
   /** What a look between passes suggests. */
   public enum Advice {
-    /** The directory has become quiet since the last pass. */
+    /** No save is under way. */
     PASS,
     /** A pass would copy a large file that is not finished. */
     WAIT,
@@ -141,35 +130,24 @@ public final class Persister implements AutoCloseable {
   public void onLoaded(Restore restore) throws IOException {
     filesystem = FilesAt.stat(NativeText.of(directory.toRealPath())).filesystem();
     own = restore.newest();
-    assessor.onLoaded(restore.manifest(), restore.stability());
+    assessor.onLoaded(restore, target);
   }
 
-  /** Counts for the passes that begin later. For any thread. */
+  /** For any thread. */
   public void onJobEnded(JobState state) {
-    job = state;
+    assessor.onJobEnded(state, clock.instant());
     Optional.ofNullable(running).ifPresent(HoldPolicy::onWritersEnded);
-  }
-
-  /** The job has just ended by SIGKILL. For any thread. */
-  public void onJobKilled() {
-    assessor.onJobKilled(clock.instant());
   }
 
   /** Looks at the directory without opening its files, and without the target. */
   public Advice look() throws IOException {
-    Activity.Look look = lookNow();
-    Activity.Look last = lastLook;
-    if (look.isQuiet()
-        && (last == null || !last.isQuiet() || look.written().isAfter(last.written()))) {
-      return Advice.PASS;
-    }
-    return look.writesLargeFile() ? Advice.WAIT : Advice.NONE;
-  }
-
-  private Activity.Look lookNow() throws IOException {
     try (Lineage lineage = new Lineage(directory)) {
       Instant now = clock.instant();
-      return assessor.look(FileStatus.below(lineage.directory(), excluded(), workers), now);
+      var verdict = assessor.look(namesBelow(lineage.directory()), missing.since(), now);
+      if (verdict.unfinished().stream().anyMatch(one -> one.isOpen && one.isLarge())) {
+        return Advice.WAIT;
+      }
+      return verdict.stability().isWhole() ? Advice.PASS : Advice.NONE;
     }
   }
 
@@ -180,20 +158,27 @@ public final class Persister implements AutoCloseable {
    */
   public Outcome persist(Progress sent) throws IOException {
     running = null;
+    Set<String> failed = missing.takeBusy();
     for (int passes = 1; ; passes++) {
       Optional<Generation> base = Generation.newest(target);
       try (Lineage lineage = new Lineage(directory)) {
         requireMayContinue(base, lineage);
         Outcome outcome = pass(base, lineage, sent);
-        lost.warn(sent);
-        expectsLosses = !lost.names().isEmpty();
+        missing.warn(outcome.manifest, sent);
+        expectsLosses = missing.hasLost();
         return outcome;
       } catch (LostFileException e) {
         if (expectsLosses) {
           throw e;
         }
         expectsLosses = true;
-      } catch (FileChangedException | GenerationWriter.OvertakenException e) {
+      } catch (FileChangedException e) {
+        boolean goesOn =
+            (!failed.add(e.name()) || passes >= MOST_PASSES) && setAside(e, passes >= MOST_PASSES);
+        if (passes >= (goesOn ? 2 : 1) * MOST_PASSES) {
+          throw e;
+        }
+      } catch (GenerationWriter.OvertakenException e) {
         if (passes >= MOST_PASSES) {
           throw e;
         }
@@ -206,35 +191,43 @@ public final class Persister implements AutoCloseable {
   }
 
   /**
-   * For a pass that no other follows. If a job would fall back from its generation only because
-   * that was recent, this waits a few seconds to see whether the directory stays as it was.
+   * Watches the directory for a second, and then does without the file that has failed a pass, if
+   * it is a log.
+   *
+   * @param isLastResort also if it is none, and without all large logs that have changed
+   * @return whether another attempt would differ
    */
-  public Outcome confirm(Outcome outcome) throws IOException, InterruptedException {
-    Activity.Look then = Objects.requireNonNull(lastLook);
-    Duration left = Duration.between(clock.instant(), then.written().plus(options.quiet.time()));
-    Manifest manifest = outcome.manifest;
-    if ((outcome.stability != Stability.RECENT && !assessor.doubtsFirstCheckpoint())
-        || manifest.files().isEmpty()
-        || job != JobState.RUNNING
-        || left.compareTo(QuietRule.DEFAULT.time()) > 0) {
-      return outcome;
+  private boolean setAside(FileChangedException failure, boolean isLastResort) throws IOException {
+    Advice unused = look();
+    Instant start = clock.instant();
+    for (int looks = 0; looks < WATCHES; looks++) {
+      LockSupport.parkNanos(WATCH_PAUSE.toNanos());
+      unused = look();
     }
-    History history = new History(target);
-    if (outcome.stability != Stability.PARTIAL
-        && history.newest(manifest, Stability.FINAL).isEmpty()) {
-      return outcome;
+    boolean differs = false;
+    for (Activity.Seen file : assessor.activity.seen.values()) {
+      boolean hasFailed = !file.isDirectory && file.name.equals(failure.name());
+      if (hasFailed) {
+        assessor.activity.onBusy(file, start);
+      }
+      boolean isSuspect = file.isLog && file.isLarge() && file.ended.isAfter(start);
+      if (isLastResort ? hasFailed || isSuspect : hasFailed && file.isLog) {
+        differs |= missing.addBusy(file.name, failure);
+      }
     }
-    TimeUnit.MILLISECONDS.sleep(left.toMillis() + 1);
-    Activity.Look now = lookNow();
-    if (!now.isQuiet() || now.written().isAfter(then.written())) {
-      return outcome;
+    return differs;
+  }
+
+  /** Makes a generation quiet if the directory is so now, and only logs have changed since. */
+  public Outcome confirm(Outcome recent) throws IOException {
+    Instant time = recent.manifest.header().time();
+    if (look() != Advice.PASS
+        || assessor.activity.seen.values().stream()
+            .anyMatch(one -> !one.isLog && !one.isDirectory && one.ended.isAfter(time))) {
+      return recent;
     }
-    boolean inherited = manifest.assessment().filter(Manifest.Assessment::inherited).isPresent();
-    return prune(
-        manifest,
-        outcome.isNew,
-        history.raise(manifest, inherited ? Stability.FINAL : Stability.QUIET),
-        outcome.warnings);
+    Stability raised = new History(target).raise(recent.manifest, Stability.QUIET);
+    return prune(recent.manifest, recent.isNew, raised, recent.warnings);
   }
 
   private boolean makeRoom(Optional<Generation> base) throws IOException {
@@ -257,7 +250,7 @@ public final class Persister implements AutoCloseable {
   private void requireMayContinue(Optional<Generation> base, Lineage lineage) throws IOException {
     Generation known = own;
     if (known != null && numberOf(base) < known.number()) {
-      throw refusal(
+      throw new RefusedException(
           "generation %d has disappeared from the target: mount or restore the target, or start 'persist' again",
           known.number());
     }
@@ -278,7 +271,7 @@ public final class Persister implements AutoCloseable {
               && known != null
               && known.fingerprint().equals(newest.fingerprint());
       if (!wasReplaced && !lineage.hasWrittenOrLoaded(newest)) {
-        throw refusal(
+        throw new RefusedException(
             "%s: 'regionfs load' a generation first, choose another target, or displace its generations with 'regionfs persist --force'",
             newest.manifest().isEmpty()
                 ? newest.problem()
@@ -292,7 +285,7 @@ public final class Persister implements AutoCloseable {
 
   private static void requireLoaded(Lineage lineage) throws IOException {
     if (lineage.isHalfLoaded()) {
-      throw refusal(
+      throw new RefusedException(
           "a load into the directory has not finished: repeat it with --overwrite, or accept the files with 'regionfs persist --force'");
     }
   }
@@ -306,73 +299,60 @@ public final class Persister implements AutoCloseable {
     if (base.isPresent()
         && !base.get().files().isEmpty()
         && snapshot.members().stream().noneMatch(member -> member.file().isFile())) {
-      throw new RefusedException(
-          "the directory has no files, and would displace generations that have: 'regionfs persist --force' allows that",
-          true);
+      throw new RefusedException(RefusedException.EMPTY);
     }
   }
 
   private static RefusedException evicts(Path evicting) {
-    return refusal(
+    return new RefusedException(
         "%s evicts files, so a generation could lack some: pin the files' directory, or exclude it",
         evicting);
-  }
-
-  @FormatMethod
-  private static RefusedException refusal(String format, Object... arguments) {
-    return new RefusedException(String.format(format, arguments), false);
   }
 
   @SuppressWarnings("try") // the guard works by itself
   private Outcome pass(Optional<Generation> base, Lineage lineage, Progress sent)
       throws IOException {
-    JobState state = job;
+    int root = lineage.directory();
     Optional<Manifest> trusted = base.flatMap(Generation::manifest).filter(any -> !force);
     List<Manifest.Entry> reusable = writer.reusable(trusted, numberOf(base) + 1);
     String source = lineage.id();
+    KnownVersions versions = new KnownVersions(lineage, workers);
+    Map<String, Digest> digests =
+        new HashMap<>(base.isEmpty() || force ? Map.of() : versions.read(base.get(), target));
+    reusable.forEach(entry -> digests.put(entry.version(), entry.digest()));
+    digests.remove("");
+    History history = new History(target);
+    if (trusted.isPresent()) {
+      assessor.continueFrom(trusted.get(), history);
+    }
+    if (expectsLosses) {
+      missing.probe(root, namesBelow(root), digests.keySet(), workers);
+    }
+    Set<String> absent = missing.names();
     Set<String> changing = Optional.ofNullable(running).map(HoldPolicy::changing).orElse(Set.of());
-    Map<String, Digest> digests = digests(base, reusable, lineage);
-    lost = expectsLosses ? findLost(lineage, trusted, reusable, digests.keySet()) : LostFiles.NONE;
-    HoldPolicy policy = new HoldPolicy(digests, assessor.logsAfter(trusted), changing);
+    HoldPolicy policy = new HoldPolicy(digests, assessor.activity.logs(), changing);
     running = policy;
-    try (TreeSnapshot snapshot =
-            TreeSnapshot.take(lineage.directory(), excluded(), policy, workers);
-        MemoryGuard guard = new MemoryGuard(lineage.directory(), snapshot.files())) {
-      Instant time = clock.instant().minus(snapshot.age());
+    try (var snapshot =
+            TreeSnapshot.take(root, options.excluded.withFiles(absent), policy, workers);
+        MemoryGuard guard = new MemoryGuard(root, snapshot.files())) {
       requireLoaded(lineage);
+      Manifest.Header header = header(base, source, root, snapshot);
       requireWhole(snapshot, trusted);
-      List<FileStatus> files = snapshot.files().stream().map(HeldFile::status).toList();
-      Activity.Look look = assessor.look(files, time);
-      lastLook = look;
-      var found =
-          new Assessor.State(
-              snapshot.members().stream().map(TreeSnapshot.Member::file).toList(),
-              files,
-              look,
-              time.truncatedTo(ChronoUnit.MILLIS),
-              source);
-      History history = new History(target);
-      Draft draft =
-          new Draft(
-              base,
-              snapshot,
-              found,
-              assessor.assess(found, state, trusted, history),
-              MountAttributes.hosts(lineage.directory()));
+      Stability state = Objects.requireNonNull(header.assessment()).stability();
+      var standIns =
+          Changes.only(
+              trusted.map(Manifest::files).orElse(List.of()),
+              entry -> absent.contains(entry.name()) && reusable.contains(entry));
+      var draft = new Pass.Draft(header, snapshot, assessor.activity.logs(), standIns);
       try {
-        Pass pass = newPass(draft, reusable);
-        if (trusted.isPresent() && pass.repeats(trusted.get())) {
-          new KnownVersions(lineage, workers)
-              .note(base.orElseThrow(), trusted.get(), pass.versions());
-          snapshot.close();
-          return prune(
-              trusted.get(),
-              false,
-              history.raise(trusted.get(), draft.assessment.stability()),
-              snapshot.warnings());
+        Pass pass = new Pass(draft, reusable, target, workers);
+        if (trusted.isEmpty() || !pass.repeats(trusted.get())) {
+          return prune(write(pass, draft, sent), true, state, snapshot.warnings());
         }
+        versions.note(base.orElseThrow(), trusted.get(), pass.versions());
+        snapshot.close();
         return prune(
-            write(pass, draft, sent), true, draft.assessment.stability(), snapshot.warnings());
+            trusted.get(), false, history.raise(trusted.get(), state), snapshot.warnings());
       } catch (FileChangedException e) {
         snapshot.onFailure(e);
         throw e;
@@ -380,95 +360,54 @@ public final class Persister implements AutoCloseable {
     }
   }
 
-  private Exclusions excluded() {
-    return options.excluded.withFiles(lost.names());
+  private Collection<FileStatus> namesBelow(int root) throws IOException {
+    return FileStatus.below(root, options.excluded, workers);
   }
 
-  private LostFiles findLost(
-      Lineage lineage,
-      Optional<Manifest> base,
-      List<Manifest.Entry> reusable,
-      Set<String> knownVersions)
+  /** Throws if the last save lacks a file. */
+  private Manifest.Header header(
+      Optional<Generation> base, String source, int root, TreeSnapshot snapshot)
       throws IOException {
-    Collection<FileStatus> files = FileStatus.below(lineage.directory(), options.excluded, workers);
-    List<FileStatus> unsaved =
-        files.stream()
-            .filter(file -> file.version().isEmpty() || !knownVersions.contains(file.version()))
-            .toList();
-    Set<String> keys = reusable.stream().map(Manifest.Entry::key).collect(Collectors.toSet());
-    return LostFiles.of(
-        LostFiles.probe(lineage.directory(), unsaved, workers),
-        files,
-        base.map(Manifest::files).orElse(List.of()).stream()
-            .filter(entry -> keys.contains(entry.key()))
-            .toList(),
-        options.quiet.time());
-  }
-
-  /** A generation before it is written. */
-  private record Draft(
-      Optional<Generation> base,
-      TreeSnapshot snapshot,
-      Assessor.State state,
-      Manifest.Assessment assessment,
-      List<MountAttributes.Host> hosts) {}
-
-  /** By version, of the files that need not be read. */
-  private Map<String, Digest> digests(
-      Optional<Generation> base, List<Manifest.Entry> reusable, Lineage lineage)
-      throws IOException {
-    Map<String, Digest> digests = new HashMap<>();
-    if (base.isPresent() && !force) {
-      digests.putAll(new KnownVersions(lineage, workers).read(base.get(), target));
+    Instant time = clock.instant().minus(snapshot.age());
+    List<FileStatus> names = new ArrayList<>(snapshot.statuses());
+    for (String name : missing.since().keySet()) {
+      FileStatus.of(root, name).ifPresent(names::add);
     }
-    reusable.forEach(entry -> digests.put(entry.version(), entry.digest()));
-    return digests;
+    SaveRules.Verdict verdict = assessor.look(names, missing.since(), time);
+    if (!verdict.lacking().isEmpty()) {
+      throw missing.failure(verdict.lacking().get(0).name);
+    }
+    Optional<Manifest> previous = base.flatMap(Generation::manifest);
+    Stream<String> hosts = MountAttributes.hosts(root).stream().map(MountAttributes.Host::name);
+    return new Manifest.Header(
+        numberOf(base) + 1,
+        "",
+        previous.map(one -> one.header().pass()).orElse(""),
+        source,
+        time,
+        keep(previous),
+        assessor.assess(verdict, numberOf(base) + 1),
+        HostOrder.of(Stream.concat(hosts, snapshot.files().stream().map(HeldFile::home))));
   }
 
-  private Pass newPass(Draft draft, List<Manifest.Entry> reusable) throws IOException {
-    Pass pass =
-        new Pass(
-            numberOf(draft.base) + 1, draft.snapshot, draft.state.look().logs(), target, workers);
-    pass.reuse(reusable);
-    pass.keep(lost.kept());
-    return pass;
-  }
-
-  private Manifest write(Pass pass, Draft draft, Progress sent) throws IOException {
+  private Manifest write(Pass pass, Pass.Draft draft, Progress sent) throws IOException {
     Optional<Generation> written;
     try (Copiers copiers = Copiers.of(directory, target, sent)) {
-      written = writer.write(pass, header(pass, draft), copiers, sent);
+      written = writer.write(pass, copiers, sent);
     }
     if (written.isEmpty()) {
-      Pass alone = newPass(draft, writer.leftovers());
-      written = writer.write(alone, header(alone, draft), Copiers.none(), sent);
+      written =
+          writer.write(new Pass(draft, writer.leftovers(), target, workers), Copiers.none(), sent);
     }
     own = written.orElseThrow();
     force = false;
-    assessor.onWritten();
     return written.flatMap(Generation::manifest).orElseThrow();
-  }
-
-  private Manifest.Header header(Pass pass, Draft draft) {
-    Optional<Manifest> previous = draft.base.flatMap(Generation::manifest);
-    Stream<String> hosts =
-        Stream.concat(
-            draft.hosts.stream().map(MountAttributes.Host::name),
-            draft.snapshot.files().stream().map(HeldFile::home));
-    return new Manifest.Header(
-        numberOf(draft.base) + 1,
-        pass.name(),
-        previous.map(one -> one.header().pass()).orElse(""),
-        draft.state.source(),
-        draft.state.time(),
-        keep(previous),
-        draft.assessment,
-        HostOrder.of(hosts));
   }
 
   private Outcome prune(
       Manifest newest, boolean isNew, Stability stability, List<Progress.Warning> warnings) {
     try {
+      assessor.continueFrom(newest, new History(target));
       pruner.prune(newest, keep(Optional.of(newest)));
       return new Outcome(newest, isNew, stability, warnings, Optional.empty());
     } catch (IOException e) {

@@ -7,11 +7,15 @@ import io.regionfs.archive.Workers;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -25,42 +29,32 @@ record Pruner(Target target, Workers workers) {
   private static final Pattern PLANNED = Pattern.compile("(?m)^(\\d{1,18}) (.+)$");
 
   /**
-   * Keeps this generation, all later ones, {@code keep - 1} earlier ones, and each that is more
-   * stable than all after it.
+   * Keeps this generation, all later ones, {@code keep - 1} earlier ones, and its {@link Saves}.
    */
   void prune(Manifest newest, int keep) throws IOException {
-    Set<String> needed = new HashSet<>();
-    newest.files().forEach(entry -> needed.add(entry.key()));
-    int kept = 1;
+    List<Manifest> kept = new ArrayList<>(List.of(newest));
     Refusals refusals = new Refusals();
     History history = new History(target);
-    Stability best = history.stabilityOf(newest);
+    Saves saves = history.savesOf(newest);
     for (long number :
         Generation.numbers(target).headSet(newest.generation(), false).descendingSet()) {
       Generation older = Generation.read(target, number).orElse(null);
       if (older == null) {
         continue;
       }
-      Stability stability = older.manifest().map(history::stabilityOf).orElse(best);
-      boolean isBest = !best.isAtLeast(stability);
-      best = isBest ? stability : best;
-      if (kept < keep || isBest) {
-        Manifest manifest =
-            older
-                .manifest()
-                .orElseThrow(
-                    () ->
-                        new IOException(
-                            older.problem()
-                                + ": remove it, or wait until newer generations displace it"));
-        manifest.files().forEach(entry -> needed.add(entry.key()));
-        kept++;
-      } else if (older.hasMark() && !refusals.attempt(target::delete, Keys.manifest(number))) {
-        older
-            .manifest()
-            .ifPresent(stays -> stays.files().forEach(entry -> needed.add(entry.key())));
+      if (kept.size() < keep && older.manifest().isEmpty()) {
+        throw new IOException(
+            older.problem() + ": remove it, or wait until newer generations displace it");
+      }
+      if (kept.size() < keep
+          || (saves.has(number) && older.manifest().isPresent())
+          || !older.hasMark()
+          || !refusals.attempt(target::delete, Keys.manifest(number))) {
+        older.manifest().ifPresent(kept::add);
       }
     }
+    Set<String> needed = new HashSet<>();
+    kept.forEach(one -> one.files().forEach(entry -> needed.add(entry.key())));
     deleteExcept(
         needed, key -> Keys.generationOf(key).orElse(Long.MAX_VALUE) <= newest.generation());
     workers.forEach(history.staleMarks(), target::delete);
@@ -109,16 +103,14 @@ record Pruner(Target target, Workers workers) {
   /** Sizes by key. */
   private Map<String, Long> planned(String plan) throws IOException {
     try {
-      return PLANNED
-          .matcher(new String(target.read(plan), UTF_8))
-          .results()
-          .filter(
-              line ->
-                  Keys.isFile(line.group(2))
-                      && Keys.passOf(line.group(2)).equals(Keys.passOf(plan)))
-          .collect(
-              Collectors.toMap(
-                  line -> line.group(2), line -> Long.valueOf(line.group(1)), Math::max));
+      Map<String, Long> sizes = new HashMap<>();
+      for (Matcher line = PLANNED.matcher(new String(target.read(plan), UTF_8)); line.find(); ) {
+        sizes.merge(line.group(2), Long.valueOf(line.group(1)), Math::max);
+      }
+      sizes
+          .keySet()
+          .removeIf(key -> !Keys.isFile(key) || !Keys.passOf(key).equals(Keys.passOf(plan)));
+      return sizes;
     } catch (NoSuchFileException e) {
       return Map.of(); // another process has pruned the pass
     }

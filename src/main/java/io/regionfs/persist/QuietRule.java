@@ -2,6 +2,7 @@ package io.regionfs.persist;
 
 import io.regionfs.archive.Exclusions;
 import java.time.Duration;
+import java.time.Instant;
 
 /**
  * When a directory counts as quiet.
@@ -12,6 +13,11 @@ import java.time.Duration;
  */
 public record QuietRule(Duration time, Exclusions markers) {
   public static final QuietRule DEFAULT = new QuietRule(Duration.ofSeconds(5), Exclusions.NONE);
+  public static final String NO_MARKER = "there was no marker";
+
+  boolean isPause(Instant from, Instant to) {
+    return !from.plus(time).isAfter(to);
+  }
 
   boolean hasMarkers() {
     return !markers.isEmpty();

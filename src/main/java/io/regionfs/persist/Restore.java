@@ -8,22 +8,18 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 
-/** A generation that is chosen to be loaded. */
-public final class Restore {
-  private final Target target;
-  private final Generation newest;
-  private final Manifest manifest;
-
-  private Restore(Target target, Generation newest, Manifest manifest) {
-    this.target = target;
-    this.newest = newest;
-    this.manifest = manifest;
-  }
-
+/**
+ * A generation that is chosen to be loaded.
+ *
+ * @param manifest the part of the whole one that is loaded
+ */
+public record Restore(Target target, Generation newest, Manifest whole, Manifest manifest) {
   /**
    * Empty if the target has no generation at all.
    *
@@ -42,15 +38,14 @@ public final class Restore {
           chosen.map(Generation::problem).orElse("there is no generation " + number.orElse(0))
               + wayOn(target, number.isEmpty() ? newest : Optional.empty()));
     }
-    return Optional.of(new Restore(target, newest.get(), manifest.get()));
+    return Optional.of(new Restore(target, newest.get(), manifest.get(), manifest.get()));
   }
 
   private static String wayOn(Target target, Optional<Generation> unusable) throws IOException {
-    Long before =
-        unusable.isEmpty() ? null : Generation.numbers(target).lower(unusable.get().number());
     if (unusable.isEmpty()) {
       return ": 'regionfs generations' lists the others";
     }
+    Long before = Generation.numbers(target).lower(unusable.get().number());
     String manifest = target + "/" + Keys.manifest(unusable.get().number());
     return before == null
         ? ": there is no other generation, so copy what you need from %s/%s, and go on with a new target"
@@ -60,24 +55,38 @@ public final class Restore {
   }
 
   /**
-   * The generation from which a job resumes: this one, or an older one that is more stable.
+   * What a job resumes from: this generation, or the state before its unfinished save.
    *
-   * @param mostLost for how long the job may have gone on writing after the older one
+   * @param mostLost for how long the job may have been writing what is given up
    */
   public Restore resumable(Duration mostLost) throws IOException {
-    return new Restore(target, newest, new History(target).resumable(manifest, mostLost));
+    History history = new History(target);
+    return history
+        .fallback(whole, mostLost)
+        .map(older -> new Restore(target, newest, older, history.finishedPart(older)))
+        .orElse(this);
+  }
+
+  /** Whether this is not all of the newest generation. */
+  public boolean skips() {
+    return whole.generation() != newest.number() || !whole.equals(manifest);
+  }
+
+  /** Repeats this generation as the newest, and as a finished one. Returns the new number. */
+  public long promote() throws IOException {
+    Manifest last = newest.manifest().orElseThrow(() -> new IOException(newest.problem()));
+    long number = last.generation() + 1;
+    Saves saves = new History(target).savesOf(last).withSkipped(last.generation());
+    Instant time = whole.header().time();
+    saves = saves.withFinished(number, true);
+    var finished = new Manifest.Assessment(Stability.FINAL, "", time, time, 0, Set.of(), saves);
+    return GenerationWriter.commit(target, whole.repeatedAfter(last, "", finished))
+        .orElseThrow(GenerationWriter.OvertakenException::new)
+        .number();
   }
 
   public Stability stability() throws IOException {
     return new History(target).stabilityOf(manifest);
-  }
-
-  Generation newest() {
-    return newest;
-  }
-
-  public Manifest manifest() {
-    return manifest;
   }
 
   /** The names of the generation's files that a directory has already. */
@@ -110,16 +119,8 @@ public final class Restore {
       loader.load(reader, spread.homes(), () -> spread.run(loader, copiers, workers));
       if (isMarked && progress.problems().isEmpty()) {
         lineage.finishLoad(newest);
-        noteVersions(new KnownVersions(lineage, workers), progress);
+        new KnownVersions(lineage, workers).onLoaded(newest, whole, progress);
       }
-    }
-  }
-
-  private void noteVersions(KnownVersions versions, Progress progress) {
-    try {
-      versions.onLoaded(newest, manifest);
-    } catch (IOException e) {
-      progress.warning("", "the next 'persist' will read all files: " + e.getMessage());
     }
   }
 

@@ -42,7 +42,7 @@ final class SpreadLoad {
 
   private record Reserved(Manifest.Entry entry, Reservation empty) {
     String name() {
-      return entry.file().name();
+      return entry.name();
     }
   }
 
@@ -66,7 +66,7 @@ final class SpreadLoad {
               && !home.equals(here)
               && smallBytes > manifest.bytes() / SMALL_FILES_ONE_IN)) {
         files.add(entry);
-        homes.put(entry.file().name(), Objects.requireNonNullElse(home, ""));
+        homes.put(entry.name(), Objects.requireNonNullElse(home, ""));
       }
     }
     files.sort(Comparator.comparing(Manifest.Entry::home));
@@ -111,7 +111,7 @@ final class SpreadLoad {
     Map<String, List<Reserved>> byHome = new HashMap<>();
     for (Manifest.Entry entry : entries) {
       Optional<Reservation> empty =
-          hasRoom || !loader.isPresent(entry.file().name())
+          hasRoom || !loader.isPresent(entry.name())
               ? loader.reserve(entry.file())
               : Optional.empty();
       if (empty.isPresent()) {

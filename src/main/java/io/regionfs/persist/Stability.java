@@ -8,17 +8,18 @@ import java.util.stream.Stream;
  * How likely a job can resume from a generation, in ascending order. Decision 62 has the reasons.
  */
 public enum Stability {
-  /** A checkpoint was being written, or looks cut short. */
+  /** The last save is known to be unfinished. */
   PARTIAL,
   /** Files had just changed, so a checkpoint may have been between two of them. */
   RECENT,
-  /** What a job has left at its end. It is restored, but does not displace a quiet generation. */
+  /** A job has ended after its last save, or a later start has resumed from it. */
   FINAL,
   /** Only logs had changed for some time, or the marker was newest, or the job had succeeded. */
   QUIET;
 
-  public boolean isAtLeast(Stability other) {
-    return compareTo(other) >= 0;
+  /** Whether the last save counts as finished. */
+  public boolean isWhole() {
+    return compareTo(FINAL) >= 0;
   }
 
   /** As it is stored and shown. */

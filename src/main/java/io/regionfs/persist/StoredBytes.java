@@ -64,10 +64,7 @@ final class StoredBytes {
       newestByName.clear();
       for (long number : numbers) {
         for (Manifest.Entry file :
-            Generation.read(target, number)
-                .flatMap(Generation::manifest)
-                .map(Manifest::files)
-                .orElse(List.of())) {
+            Generation.manifestOf(target, number).map(Manifest::files).orElse(List.of())) {
           newestKeys.put(file.contents(), file.key());
           newestByName.put(file.file().name(), file);
         }
@@ -82,7 +79,7 @@ final class StoredBytes {
    */
   @GuardedBy("this")
   private String keyFor(Manifest.Entry entry) {
-    Manifest.Entry later = newestByName.getOrDefault(entry.file().name(), entry);
+    Manifest.Entry later = newestByName.getOrDefault(entry.name(), entry);
     return newestKeys.getOrDefault(
         entry.contents(), (later.file().size() > entry.file().size() ? later : entry).key());
   }

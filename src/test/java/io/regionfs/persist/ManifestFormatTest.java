@@ -53,17 +53,17 @@ class ManifestFormatTest extends PersistFixture {
   void everyCutAndEveryChangedByteIsFound() throws IOException {
     byte[] bytes = target.read(Keys.manifest(1));
     for (int at = 0; at < bytes.length; at++) {
-      assertThat(new Generation(1, Arrays.copyOf(bytes, at)).manifest()).isEmpty();
+      assertThat(Generation.of(1, Arrays.copyOf(bytes, at)).manifest()).isEmpty();
       byte[] changed = bytes.clone();
       changed[at] ^= (byte) (1 << random.nextInt(8));
-      assertThat(new Generation(1, changed).manifest()).isEmpty();
+      assertThat(Generation.of(1, changed).manifest()).isEmpty();
     }
   }
 
   @Test
   void aLaterVersionIsNamed() {
     byte[] later = "{\"format\":\"regionfs-generation\",\"version\":2}\n".getBytes(UTF_8);
-    assertThat(new Generation(1, later).problem()).contains("version 2 needs a newer RegionFS");
+    assertThat(Generation.of(1, later).problem()).contains("version 2 needs a newer RegionFS");
   }
 
   @Test
@@ -73,6 +73,6 @@ class ManifestFormatTest extends PersistFixture {
     Manifest.Entry outside =
         new Manifest.Entry(file.file(), file.key() + "/../../../../x", 0, false);
     byte[] bytes = ManifestFormat.write(new Manifest(sample.header(), List.of(outside)));
-    assertThat(new Generation(1, bytes).manifest()).isEmpty();
+    assertThat(Generation.of(1, bytes).manifest()).isEmpty();
   }
 }

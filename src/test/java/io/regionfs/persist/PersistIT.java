@@ -174,12 +174,12 @@ class PersistIT {
       assertThat(first.succeeded().out()).contains(".copier");
       assertThat(first.err()).contains("; quiet").doesNotContain("copied through");
       assertThat(hosts.on("gpu01", job + "job 'mkdir 2; seq 400000 >2/shard; exit 1'").err())
-          .contains("; partial");
+          .contains("; recent");
       Shell.Result third =
           hosts.on("gpu01", job + "job 'ls; getfattr --only-values -n user.regionfs.home 1/shard'");
       assertThat(third.succeeded().out()).isEqualTo("1\ngpu02");
       assertThat(third.err())
-          .contains("2 had fewer files", "falling back to the quiet")
+          .contains("skipped 1 file: 2/shard", "--resume-from", "falling back to the quiet")
           .doesNotContain("copied through");
       assertThat(hosts.traces()).isEmpty();
     }

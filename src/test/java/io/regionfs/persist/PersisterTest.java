@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class PersisterTest extends PersistFixture {
   private static final String AFTER_SNAPSHOT = "before create plans.*";
   private static final Persister.Options FORCE =
-      new Persister.Options(null, Exclusions.NONE, true, false);
+      new Persister.Options(null, Exclusions.NONE, true, false, QuietRule.DEFAULT);
 
   /** As a store into a mapping does. */
   private void storeWithoutTrace(String name) throws IOException {
@@ -176,7 +176,7 @@ class PersisterTest extends PersistFixture {
   }
 
   @Test
-  void aLargeFileThatIsAlwaysOverwrittenFailsWithItsNameUntilItIsExcluded() throws IOException {
+  void aCheckpointThatIsAlwaysOverwrittenFailsWithItsNameUntilItIsExcluded() throws IOException {
     write("a/table.db", 17 << 20);
     write("shard", 10);
     Target busy = new SteppedTarget(target, any -> storeWithoutTrace("a/table.db"));
@@ -185,8 +185,27 @@ class PersisterTest extends PersistFixture {
     assertThat(sent.files()).as("the shard is sent once").isOne();
     assertThat(target.list(Keys.FILES)).hasSize(2);
     assertThat(Generation.numbers(target)).isEmpty();
-    persist(tree, busy, new Persister.Options(1, new Exclusions(List.of("*.db")), false, false));
+    persist(
+        tree,
+        busy,
+        new Persister.Options(1, new Exclusions(List.of("*.db")), false, false, QuietRule.DEFAULT));
     assertThat(contents(load())).containsOnlyKeys("shard");
+  }
+
+  @Test
+  void aBusyDatabaseKeepsItsStoredCopyAndNoCheckpointFromTheTarget() throws IOException {
+    write("metrics.db", 17 << 20);
+    Files.setAttribute(tree.resolve("metrics.db"), "user:regionfs.version", new byte[0]); // open
+    persist();
+    write("step-1/shard", 2 << 20);
+    Map<String, Long> expected = contents(tree);
+    write("metrics.db-wal", 10);
+    persist(tree, new SteppedTarget(target, any -> storeWithoutTrace("metrics.db")), keeping(1));
+    assertThat(sent.warnings())
+        .singleElement()
+        .asString()
+        .contains("metrics.db", "stored copy is kept");
+    assertThat(contents(load())).isEqualTo(expected);
   }
 
   @ParameterizedTest
@@ -195,7 +214,11 @@ class PersisterTest extends PersistFixture {
     for (String name : List.of("x", "a/x", "a/y")) {
       write(name, 1);
     }
-    persist(tree, target, new Persister.Options(1, new Exclusions(List.of(pattern)), false, false));
+    persist(
+        tree,
+        target,
+        new Persister.Options(
+            1, new Exclusions(List.of(pattern)), false, false, QuietRule.DEFAULT));
     assertThat(contents(load())).containsOnlyKeys(left.split(" ", -1));
   }
 
@@ -215,7 +238,10 @@ class PersisterTest extends PersistFixture {
   @Test
   void aJobMayReplaceItsDirectoryButNotLoseItsTarget() throws IOException {
     try (Persister persister =
-        new Persister(tree, target, new Persister.Options(1, Exclusions.NONE, false, true))) {
+        new Persister(
+            tree,
+            target,
+            new Persister.Options(1, Exclusions.NONE, false, true, QuietRule.DEFAULT))) {
       persister.persist(new Progress());
       Files.move(tree, top.resolve("old"));
       write("shard", 10);

@@ -211,7 +211,7 @@ abstract class TargetContract extends PersistFixture {
   /** Renames one file, replaces the older of two shards, and rewrites the marker. */
   private void rotate(int round) throws IOException {
     Files.move(tree.resolve("kept-" + round), tree.resolve("kept-" + (round + 1)));
-    write("shards/" + round, LARGE + round); // a shorter one would keep its predecessor
+    write("shards/" + round, LARGE);
     write("latest", 8);
     Files.deleteIfExists(tree.resolve("shards/" + (round - 2)));
   }

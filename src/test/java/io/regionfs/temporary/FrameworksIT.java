@@ -17,6 +17,7 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
     disabledReason = "scripts/test --frameworks runs it")
 @SuppressWarnings("try") // the fixture may be interrupted
 class FrameworksIT {
+  private static final String MARKER = "--persist-marker trainer_state.json";
   private static final String TRAIN =
       """
       export RANK=$SLURM_PROCID LOCAL_RANK=0 WORLD_SIZE=2 MASTER_ADDR=gpu01 MASTER_PORT=29500
@@ -26,26 +27,27 @@ class FrameworksIT {
 
   @Test
   void trainer() throws Exception {
-    train("with_trainer.py", "scontrol requeue 1");
+    train("with_trainer.py", MARKER, "scontrol requeue 1");
   }
 
   /** At SIGUSR1, Lightning saves and requeues the job itself. */
   @Test
   void lightning() throws Exception {
-    train("with_lightning.py", "scancel --signal=USR1 1");
+    train("with_lightning.py", "", "scancel --signal=USR1 1");
   }
 
   @Test
   void distributedCheckpoint() throws Exception {
-    train("with_dcp.py", "scontrol requeue 1");
+    train("with_dcp.py", "--persist-marker .metadata", "scontrol requeue 1");
   }
 
-  private static void train(String program, String requeue) throws Exception {
+  private static void train(String program, String marker, String requeue) throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       BatchJob job =
           new BatchJob(
               hosts,
               TRAIN.formatted(System.getProperty("regionfs.frameworks"), Shell.TOP, program));
+      job.edit(MARKER, marker);
       job.submit();
       job.awaitLog("rank 0 waits in step 4", "rank 1 waits in step 4");
       job.run("scancel --batch --signal=TERM 1");

@@ -1,29 +1,34 @@
 package io.regionfs.cli.persist;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.cli.options.BucketOptions;
+import io.regionfs.cli.options.BucketWriteOptions;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
 import io.regionfs.cli.output.Screen;
 import io.regionfs.cli.output.Table;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
+import io.regionfs.persist.Claim;
 import io.regionfs.persist.Generation;
 import io.regionfs.persist.History;
 import io.regionfs.persist.Manifest;
+import io.regionfs.persist.Restore;
 import io.regionfs.persist.Stability;
 import io.regionfs.persist.Target;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -42,7 +47,14 @@ import picocli.CommandLine.Spec;
 public final class GenerationsCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
   @Mixin private final JsonOption json = new JsonOption();
-  @Mixin private final BucketOptions buckets = new BucketOptions();
+  @Mixin private final BucketWriteOptions buckets = new BucketWriteOptions();
+
+  @Option(
+      names = "--resume-from",
+      paramLabel = "N",
+      description =
+          "First repeat generation N as the newest, so that the next 'run' loads all of it.")
+  private @Nullable Long resumeFrom;
 
   @Parameters(paramLabel = "TARGET", description = "A directory, or s3://BUCKET/PREFIX.")
   private String target = "";
@@ -77,8 +89,11 @@ public final class GenerationsCommand implements Callable<Integer> {
   }
 
   @Override
-  public Integer call() throws IOException {
+  public Integer call() throws IOException, InterruptedException {
     try (Target opened = Targets.open(target, buckets, Objects.requireNonNull(spec))) {
+      if (resumeFrom != null) {
+        promote(opened, resumeFrom);
+      }
       Listing listing = new Listing(opened.toString(), new ArrayList<>(), new ArrayList<>());
       History history = new History(opened);
       for (long number : Generation.numbers(opened)) {
@@ -90,6 +105,17 @@ public final class GenerationsCommand implements Callable<Integer> {
       }
     }
     return ExitCodes.DONE;
+  }
+
+  private void promote(Target opened, long number) throws IOException, InterruptedException {
+    PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
+    try (Claim claim = new Claim(opened, Path.of("/dev/null"), Claim.PATIENCE)) {
+      claim.requireFree(err::println);
+      Restore chosen =
+          Restore.of(opened, OptionalLong.of(number))
+              .orElseThrow(() -> new CommandException(opened + " has no generations"));
+      err.printf("Generation %d repeats generation %d%n", chosen.promote(), number);
+    }
   }
 
   private static void add(Generation generation, History history, Listing listing) {

@@ -5,6 +5,7 @@ import io.regionfs.archive.Exclusions;
 import io.regionfs.cli.options.BucketWriteOptions;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.UserInput;
+import io.regionfs.persist.Claim;
 import io.regionfs.persist.Persister;
 import io.regionfs.persist.Target;
 import io.regionfs.posix.MountTable;
@@ -58,7 +59,7 @@ public final class PersistCommand implements Callable<Integer> {
       names = "--keep",
       paramLabel = "N",
       description =
-          "Keep the newest N generations, and the last quiet one. Default: as before, or 3.")
+          "Keep the newest N generations, and the last two saves. Default: as before, or 3.")
   private @Nullable Integer keep;
 
   @Option(
@@ -143,8 +144,14 @@ public final class PersistCommand implements Callable<Integer> {
     }
     Schedule.Output output = new Schedule.Output(this::print, this::warn, "--exclude");
     try (Target opened = Targets.open(target, buckets, command);
+        Claim claim = new Claim(opened, directory, Claim.PATIENCE);
         Schedule schedule = new Schedule(directory, opened, options, output)) {
+      if (!force) {
+        claim.requireFree(this::warn);
+      }
       if (interval.isPresent()) {
+        claim.announce();
+        claim.hold();
         handleSignals(schedule);
         schedule.first(interval.get());
         schedule.repeat(interval.get());

@@ -50,8 +50,10 @@ public final class Schedule implements AutoCloseable {
   private static final int MOST_NAMED = 10;
   private static final Duration LEAST_LOOK_PAUSE = Duration.ofMillis(500);
 
-  /** Looks take at most a fifth of the time. */
+  /** Looks take at most a fifth of the time while a pass waits for them, and else a fiftieth. */
   private static final int PAUSE_PER_LOOK = 4;
+
+  private static final int PAUSE_PER_IDLE_LOOK = 49;
 
   /** A pass waits for a large file until so many intervals after the last one. */
   private static final int MOST_INTERVALS = 3;
@@ -63,7 +65,9 @@ public final class Schedule implements AutoCloseable {
   private final ExecutorService passes = DaemonThreads.pool(1, "regionfs-persist");
   private final Semaphore wakeUps = new Semaphore(0);
   private final Set<String> warned = new HashSet<>();
+  private final Duration quietTime;
   private volatile boolean ending;
+  private volatile boolean hasJobEnded;
 
   /** Whether the last pass has succeeded, and a quiet generation should follow it. */
   private boolean awaitsQuiet;
@@ -115,6 +119,7 @@ public final class Schedule implements AutoCloseable {
     this.target = target;
     this.persister = new Persister(directory, target, options);
     this.output = output;
+    this.quietTime = options.quiet().time();
   }
 
   /** Reads the value of an option. */
@@ -192,8 +197,7 @@ public final class Schedule implements AutoCloseable {
     long pause = LEAST_LOOK_PAUSE.toNanos();
     for (boolean isDue = false; ; ) {
       long left = lastStart + (isDue ? MOST_INTERVALS : 1) * interval.toNanos() - System.nanoTime();
-      if (wakeUps.tryAcquire(
-          awaitsQuiet || isDue ? Math.min(pause, left) : left, TimeUnit.NANOSECONDS)) {
+      if (wakeUps.tryAcquire(Math.min(pause, left), TimeUnit.NANOSECONDS)) {
         return true;
       }
       long start = System.nanoTime();
@@ -202,10 +206,15 @@ public final class Schedule implements AutoCloseable {
       }
       isDue = start - lastStart >= interval.toNanos();
       Persister.Advice advice = look();
-      if (advice == Persister.Advice.PASS || (isDue && advice != Persister.Advice.WAIT)) {
+      if ((awaitsQuiet && advice == Persister.Advice.PASS)
+          || (isDue && advice != Persister.Advice.WAIT)) {
         return wakeUps.tryAcquire();
       }
-      pause = Math.max(LEAST_LOOK_PAUSE.toNanos(), PAUSE_PER_LOOK * (System.nanoTime() - start));
+      pause =
+          Math.max(
+              LEAST_LOOK_PAUSE.toNanos(),
+              (awaitsQuiet || isDue ? PAUSE_PER_LOOK : PAUSE_PER_IDLE_LOOK)
+                  * (System.nanoTime() - start));
     }
   }
 
@@ -222,12 +231,8 @@ public final class Schedule implements AutoCloseable {
 
   /** For any thread. */
   public void onJobEnded(JobState state) {
+    hasJobEnded = true;
     persister.onJobEnded(state);
-  }
-
-  /** For any thread. */
-  public void onJobKilled() {
-    persister.onJobKilled();
   }
 
   /** Whether a pass has failed only because there are no files. */
@@ -256,8 +261,7 @@ public final class Schedule implements AutoCloseable {
     Progress sent = new Progress();
     awaitsQuiet = false;
     Future<Persister.Outcome> running =
-        passes.submit(
-            () -> isLast ? persister.confirm(persister.persist(sent)) : persister.persist(sent));
+        passes.submit(() -> isLast ? confirm(persister.persist(sent)) : persister.persist(sent));
     while (true) {
       try {
         return report(running.get(late.toNanos(), TimeUnit.NANOSECONDS), sent, start);
@@ -275,6 +279,21 @@ public final class Schedule implements AutoCloseable {
     }
   }
 
+  /** Waits a few seconds after a last pass, if a job would skip its save only for being recent. */
+  private Persister.Outcome confirm(Persister.Outcome last)
+      throws IOException, InterruptedException {
+    Duration left =
+        Duration.between(Instant.now(), last.manifest().header().time().plus(quietTime));
+    if (hasJobEnded
+        || last.stability() != Stability.RECENT
+        || last.manifest().assessment().filter(one -> one.fallback() > 0).isEmpty()
+        || left.compareTo(QuietRule.DEFAULT.time()) > 0) {
+      return last;
+    }
+    TimeUnit.MILLISECONDS.sleep(left.toMillis() + 1);
+    return persister.confirm(last);
+  }
+
   private String reason(Throwable failure) {
     if (failure instanceof FileChangedException changed && changed.hasGivenWay()) {
       return changed.getMessage()
@@ -290,7 +309,7 @@ public final class Schedule implements AutoCloseable {
   }
 
   private Report report(Persister.Outcome outcome, Progress sent, long start) {
-    awaitsQuiet = !outcome.stability().isAtLeast(Stability.FINAL);
+    awaitsQuiet = !outcome.stability().isWhole();
     Stream.concat(outcome.warnings().stream(), sent.warnings().stream())
         .map(Progress.Warning::text)
         .filter(warned::add)
@@ -300,6 +319,12 @@ public final class Schedule implements AutoCloseable {
         .map(failure -> "warning: %s was not pruned: %s".formatted(target, reason(failure)))
         .ifPresent(output.warnings);
     Manifest manifest = outcome.manifest();
+    if (manifest.assessment().filter(one -> one.reason().equals(QuietRule.NO_MARKER)).isPresent()
+        && warned.add(QuietRule.NO_MARKER)) {
+      output.warnings.accept(
+          "no file in %s matches the marker yet, so no save counts as finished: is it the file that the job writes last?"
+              .formatted(directory));
+    }
     return new Report(
         directory.toString(),
         target.toString(),

@@ -42,7 +42,7 @@ final class PersistOptions {
   @Option(
       names = "--persist-keep",
       paramLabel = "N",
-      description = "Keep so many generations. Default: as before, or 3.")
+      description = "Keep so many generations, and the last two saves. Default: as before, or 3.")
   private @Nullable Integer keep;
 
   @Option(
@@ -67,7 +67,7 @@ final class PersistOptions {
       names = "--persist-fallback",
       paramLabel = "TIME",
       description =
-          "Give up so much of the job's work to load a quiet generation. 0: load the newest. Default: 15m.")
+          "Without a marker, skip an unfinished save only if it took less time. 0: never skip one. Default: 15m.")
   private @Nullable String fallback;
 
   @Mixin private final BucketWriteOptions buckets = new BucketWriteOptions();
@@ -142,6 +142,15 @@ final class PersistOptions {
 
   BucketOptions buckets() {
     return buckets;
+  }
+
+  /** The command after which a job loads this generation. */
+  String resumeCommand(Target target, Object generation) {
+    List<Object> words =
+        new ArrayList<>(
+            List.of("generations", target.toString(), "--resume-from", generation.toString()));
+    words.addAll(buckets.arguments());
+    return Program.command(words.toArray());
   }
 
   /** The command that persists a directory once, with these options. */

@@ -8,27 +8,32 @@ import io.regionfs.cli.persist.Targets;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
+import io.regionfs.persist.Claim;
 import io.regionfs.persist.Copier;
 import io.regionfs.persist.Generation;
 import io.regionfs.persist.JobState;
 import io.regionfs.persist.Manifest;
 import io.regionfs.persist.Restore;
-import io.regionfs.persist.Stability;
 import io.regionfs.persist.Target;
+import io.regionfs.posix.NativeText;
 import io.regionfs.temporary.Agents;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 
@@ -40,6 +45,8 @@ final class PersistedDirectories implements AutoCloseable {
   /** The exit code of a shell or srun whose program has got SIGKILL. */
   private static final int KILLED = 128 + 9;
 
+  private static final int MOST_NAMED = 5;
+
   private final PersistOptions options;
   private final PersistOptions.Plan plan;
   private final CommandSpec command;
@@ -49,7 +56,7 @@ final class PersistedDirectories implements AutoCloseable {
 
   private @Nullable HostCopiers copiers;
 
-  private record Directory(Path path, Target target, Schedule schedule) {}
+  private record Directory(Path path, Target target, Claim claim, Schedule schedule) {}
 
   /**
    * @throws IllegalArgumentException if the options are wrong
@@ -64,16 +71,20 @@ final class PersistedDirectories implements AutoCloseable {
     return plan.targets().isEmpty();
   }
 
-  /** Fails for a wrong target before any host is started. */
-  void openTargets() throws IOException {
+  /** Fails for a wrong target, or another job's, before any host is started. */
+  void openTargets() throws IOException, InterruptedException {
     Schedule.Output output =
         new Schedule.Output(report -> say(report.text()), this::say, PersistOptions.EXCLUDE);
     for (Map.Entry<Path, String> pair : plan.targets().entrySet()) {
       Target target = Targets.open(pair.getValue(), options.buckets(), command);
       Schedule schedule = new Schedule(pair.getKey(), target, plan.options(), output);
-      directories.add(new Directory(pair.getKey(), target, schedule));
+      Claim claim = new Claim(target, pair.getKey(), Claim.PATIENCE);
+      directories.add(new Directory(pair.getKey(), target, claim, schedule));
       var unused = Generation.numbers(target);
       target.requireExclusiveCreates();
+      claim.announce();
+      claim.requireFree(this::say);
+      claim.hold();
     }
   }
 
@@ -109,7 +120,7 @@ final class PersistedDirectories implements AutoCloseable {
       return;
     }
     Restore chosen = restore.get().resumable(plan.fallback());
-    explain(restore.get(), chosen);
+    explain(directory.target, restore.get(), chosen);
     Manifest manifest = chosen.manifest();
     say(
         "loading generation %d of %s, which is %s old: %s, %s"
@@ -131,33 +142,62 @@ final class PersistedDirectories implements AutoCloseable {
     directory.schedule.onLoaded(chosen);
   }
 
-  private void explain(Restore newest, Restore chosen) throws IOException {
+  private void explain(Target target, Restore newest, Restore chosen) throws IOException {
     String reason = newest.manifest().assessment().map(Manifest.Assessment::reason).orElse("");
-    if (!reason.isEmpty() && !newest.stability().isAtLeast(Stability.FINAL)) {
-      long number = chosen.manifest().generation();
-      String choice =
-          number == newest.manifest().generation()
-              ? "no better one is within --persist-fallback"
-              : "falling back to the %s generation %d; --persist-fallback 0 loads the newest"
-                  .formatted(chosen.stability().word(), number);
+    long number = newest.manifest().generation();
+    String doubt = "generation %d may have half a checkpoint, as %s: ".formatted(number, reason);
+    if (chosen.skips()) {
+      long loaded = chosen.manifest().generation();
       say(
-          "generation %d may have half a checkpoint, as %s: %s"
-              .formatted(newest.manifest().generation(), reason, choice));
+          doubt
+              + (loaded == number
+                  ? "leaving that save out"
+                  : "falling back to the %s generation %d"
+                      .formatted(chosen.stability().word(), loaded)));
+      say(
+          "skipped %s. Generation %d stays in the target; to take it, end this job and run: %s"
+              .formatted(
+                  skipped(newest.manifest(), chosen.manifest()),
+                  number,
+                  options.resumeCommand(target, number)));
+    } else if (!reason.isEmpty() && !newest.stability().isWhole()) {
+      say(
+          doubt
+              + "loading it all the same. If the job cannot resume, choose an earlier one with: "
+              + options.resumeCommand(target, "N"));
     }
+  }
+
+  /** The files that are not loaded as they are in the newest generation, the largest first. */
+  private static String skipped(Manifest newest, Manifest chosen) {
+    Map<String, Long> loaded = new HashMap<>();
+    chosen.files().forEach(entry -> loaded.put(entry.name(), entry.checksum()));
+    List<String> names =
+        newest.files().stream()
+            .filter(entry -> !Objects.equals(loaded.get(entry.name()), entry.checksum()))
+            .sorted(Comparator.comparingLong(entry -> -entry.file().size()))
+            .map(entry -> NativeText.shown(entry.name()))
+            .toList();
+    return names.isEmpty()
+        ? "no file"
+        : names.stream()
+            .limit(MOST_NAMED)
+            .collect(
+                Collectors.joining(
+                    ", ",
+                    Counts.files(names.size()) + ": ",
+                    names.size() > MOST_NAMED ? ", …" : ""));
   }
 
   /**
    * @param wasWarned asked only if that matters
    */
   void onCommandEnded(int exitCode, BooleanSupplier wasWarned) {
-    if (exitCode == KILLED) {
-      directories.forEach(directory -> directory.schedule.onJobKilled());
-    }
     if (!isEmpty()) {
       JobState state =
           exitCode == 0
               ? JobState.SUCCEEDED
-              : wasWarned.getAsBoolean() ? JobState.WARNED : JobState.FAILED;
+              : exitCode != KILLED && wasWarned.getAsBoolean() ? JobState.WARNED : JobState.FAILED;
       directories.forEach(directory -> directory.schedule.onJobEnded(state));
     }
   }
@@ -192,6 +232,7 @@ final class PersistedDirectories implements AutoCloseable {
       copiers.end();
     }
     for (Directory directory : directories) {
+      directory.claim.close();
       try {
         Copier.removeMailbox(directory.path, directory.target);
       } catch (IOException e) {
@@ -216,6 +257,7 @@ final class PersistedDirectories implements AutoCloseable {
     threads.forEach(Thread::interrupt);
     for (Directory directory : directories) {
       directory.schedule.close();
+      directory.claim.close();
       directory.target.close();
     }
   }

@@ -1,0 +1,96 @@
+package io.regionfs.persist;
+
+import static java.util.stream.Collectors.toSet;
+
+import io.regionfs.archive.FileChangedException;
+import io.regionfs.archive.FileStatus;
+import io.regionfs.archive.LostFileException;
+import io.regionfs.archive.Progress;
+import io.regionfs.archive.Workers;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * The files that a pass does without, because their host is lost, or because they change whenever
+ * they are read. Their last stored copies stand in. For one thread at a time.
+ */
+final class MissingFiles {
+  /** An older database must not meet a newer journal. */
+  private static final List<String> JOURNALS = List.of("", "-journal", "-wal", "-shm");
+
+  private final Map<String, Instant> lost = new ConcurrentHashMap<>();
+  private final Map<String, FileChangedException> busy = new HashMap<>();
+
+  /** Finds the lost files among those of which the target has no version. That opens each. */
+  void probe(int root, Collection<FileStatus> files, Set<String> stored, Workers workers)
+      throws IOException {
+    Map<String, Instant> earlier = Map.copyOf(lost);
+    lost.clear();
+    workers.forEach(
+        files,
+        file -> {
+          if (file.stat().isFile() && !stored.contains(file.version()) && file.isLost(root)) {
+            lost.put(file.name(), earlier.getOrDefault(file.name(), Instant.now()));
+          }
+        });
+  }
+
+  boolean hasLost() {
+    return !lost.isEmpty();
+  }
+
+  /** Returns false if that was known. */
+  boolean addBusy(String name, FileChangedException cause) {
+    return busy.put(name, cause) == null;
+  }
+
+  /** Each pass tries the busy files again. Returns their names. */
+  Set<String> takeBusy() {
+    Set<String> names = new HashSet<>(busy.keySet());
+    busy.clear();
+    return names;
+  }
+
+  Map<String, Instant> since() {
+    Map<String, Instant> all = new TreeMap<>(lost);
+    busy.keySet().forEach(name -> all.put(name, Instant.MAX));
+    return all;
+  }
+
+  /** With their journals. */
+  Set<String> names() {
+    return since().keySet().stream()
+        .map(name -> name.replaceFirst("(" + String.join("|", JOURNALS) + ")\\z", ""))
+        .flatMap(name -> JOURNALS.stream().map(name::concat))
+        .collect(toSet());
+  }
+
+  IOException failure(String name) {
+    return Objects.requireNonNullElse(busy.get(name), new LostFileException(name));
+  }
+
+  void warn(Manifest written, Progress progress) {
+    Set<String> stored = written.files().stream().map(entry -> entry.name()).collect(toSet());
+    for (String name : since().keySet()) {
+      String why =
+          busy.containsKey(name)
+              ? "it changes whenever it is read"
+              : "it cannot be read, as after the loss of its host";
+      progress.warning(
+          name,
+          why
+              + (stored.contains(name)
+                  ? ", so its last stored copy is kept"
+                  : ", so it is left out"));
+    }
+  }
+}

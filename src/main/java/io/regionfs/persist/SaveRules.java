@@ -1,0 +1,266 @@
+package io.regionfs.persist;
+
+import static io.regionfs.persist.Changes.BY_TIME;
+import static io.regionfs.persist.Changes.isIn;
+import static io.regionfs.persist.Changes.only;
+import static io.regionfs.persist.Stability.PARTIAL;
+import static io.regionfs.persist.Stability.QUIET;
+import static io.regionfs.persist.Stability.RECENT;
+import static java.util.Comparator.naturalOrder;
+
+import io.regionfs.archive.ArchivedFile;
+import io.regionfs.persist.Activity.Seen;
+import io.regionfs.posix.NativeText;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+
+/**
+ * Says whether the last <em>save</em> in a directory is finished: the files that a job has made or
+ * replaced in one burst. docs/persisting.md states the rules, and decision 62 their reasons.
+ *
+ * @param missing since when each file cannot be read
+ * @param now not later than the job's end
+ */
+record SaveRules(
+    Changes changes, Map<String, Instant> missing, QuietRule rule, JobState job, Instant now) {
+  private static final Duration LONGEST_SAVE = Duration.ofMinutes(15);
+
+  /**
+   * @param unfinished the large files and directories of a save that is not known to be finished
+   * @param added what a load leaves out to undo that save
+   * @param hasNewSave whether a finished save is here that the generation lacks
+   * @param lacking the missing files without which this state must not be stored
+   */
+  record Verdict(
+      SaveRules state,
+      Stability stability,
+      String reason,
+      List<Seen> unfinished,
+      Set<String> added,
+      boolean hasNewSave,
+      List<Seen> lacking) {}
+
+  /**
+   * @param hasSkipped whether a start has skipped a save since the last finished one
+   */
+  Verdict judge(boolean hasSkipped) {
+    var markers = only(changes.names.values(), one -> one.isMarker && !isOpen(one));
+    if (!markers.isEmpty()) {
+      return byMarker(Collections.max(markers, BY_TIME));
+    }
+    // A pattern that never matches must not cost the job all its saves.
+    boolean isWrongPattern =
+        changes.saved.stream().noneMatch(file -> rule.markers().matches(file.name()))
+            && (!changes.saved.isEmpty()
+                || (hasSkipped && job.isOrderly())
+                || span(changes.fresh).compareTo(LONGEST_SAVE) > 0);
+    if (!rule.hasMarkers() || isWrongPattern) {
+      return byPause();
+    }
+    if (changes.fresh.isEmpty() && changes.saved.isEmpty()) {
+      return whole(job == JobState.SUCCEEDED ? QUIET : RECENT, List.of());
+    }
+    Instant start = start(changes.fresh).minus(rule.time());
+    return partial(
+        QuietRule.NO_MARKER, changes.fresh, changes.addedWith(changes.fresh, start), List.of());
+  }
+
+  private Verdict byMarker(Seen marker) {
+    String home = marker.directory;
+    List<Seen> finished = new ArrayList<>(only(changes.fresh, one -> !one.isAfter(marker)));
+    Set<String> directories = new HashSet<>(Set.of(home));
+    finished.forEach(one -> directories.add(one.directory));
+    boolean isInside = changes.large.stream().anyMatch(one -> isIn(one.name, home));
+    List<Seen> late = new ArrayList<>();
+    for (Seen one : only(changes.fresh, file -> file.isAfter(marker))) {
+      boolean isAmongThem = changes.isNew(one.directory) && directories.contains(one.directory);
+      if (isAmongThem && !isOpen(one) && !rule.isPause(marker.modified, one.modified)) {
+        finished.add(one); // a slower rank, or a clock that is ahead
+      } else if (!isInside || one.directory.equals(home) || !isIn(home, one.directory)) {
+        late.add(one);
+      }
+    }
+    late.addAll(changes.begunAfter(marker));
+    boolean isNew = changes.isFresh(marker) && isIntact(finished, late, home);
+    finished.add(marker);
+    List<Seen> save = isNew ? finished : List.of();
+    if (late.isEmpty()) {
+      return whole(QUIET, save);
+    }
+    // A file whose directory has got no name since the marker was overwritten, not added.
+    var added = only(late, one -> !marker.isAfter(changes.names.getOrDefault(one.directory, one)));
+    String reason = shown(late.get(0), "was newer than the last marker");
+    return partial(reason, late, changes.addedWith(added, marker.modified), save);
+  }
+
+  /**
+   * Whether the late files have left the finished save alone, whose marker is in this directory.
+   */
+  private boolean isIntact(List<Seen> finished, List<Seen> late, String home) {
+    Predicate<Seen> hasOtherMarker =
+        one ->
+            !isIn(home, one.directory)
+                && changes.below(one.directory).stream().anyMatch(any -> any.isMarker);
+    var overwritten = only(late, one -> !changes.isNew(one.name) && !hasOtherMarker.test(one));
+    Set<String> spared = new HashSet<>();
+    only(finished, one -> changes.isNew(one.name)).forEach(one -> spared.add(one.directory));
+    only(overwritten, one -> one.wasTruncated).forEach(one -> spared.remove(one.directory));
+    return overwritten.isEmpty() || !spared.isEmpty();
+  }
+
+  private Verdict byPause() {
+    Stability calm = job == JobState.RUNNING || job == JobState.SUCCEEDED ? QUIET : Stability.FINAL;
+    List<Seen> fresh = new ArrayList<>(changes.fresh);
+    changes.large.stream().max(BY_TIME).map(changes::begunAfter).ifPresent(fresh::addAll);
+    if (fresh.isEmpty()) {
+      return whole(changes.large.isEmpty() ? RECENT : calm, fresh);
+    }
+    Seen last = Collections.max(fresh, BY_TIME);
+    List<Seen> burst = burst(last, fresh);
+    boolean isAlone = burst.size() == 1 && !isFollowed(last);
+    List<Seen> cut = new ArrayList<>(only(burst, one -> isOpen(one) && !isMissing(one)));
+    cut.addAll(only(missingOf(fresh), one -> wasOpen(one) || (one == last && isAlone)));
+    boolean hasEnded = job.isOrderly() || (job == JobState.FAILED && isFollowed(last));
+    if (cut.isEmpty()
+        && (hasEnded || burst.stream().allMatch(one -> rule.isPause(one.ended, now)))) {
+      return whole(calm, fresh);
+    }
+    Set<Seen> save = new LinkedHashSet<>(cut.isEmpty() ? List.of(last) : cut);
+    if (save.stream().anyMatch(one -> !changes.isNew(one.name))) {
+      save.addAll(only(fresh, one -> !changes.isNew(one.name)));
+      if (burst.size() == save.size() + 1) {
+        save.addAll(only(burst, one -> !one.began.isAfter(last.began))); // "last" is its copy
+      }
+    } else if (!changes.saved.isEmpty() && !changes.directoryOf(last).equals(last.name)) {
+      save.addAll(burst);
+    }
+    for (Seen lost : only(cut, this::isMissing)) {
+      save.addAll(only(burst, one -> !rule.isPause(one.modified, lost.began)));
+    }
+    List<Seen> late = List.copyOf(save);
+    List<Seen> before = only(fresh, one -> !save.contains(one));
+    if (cut.isEmpty()) {
+      String reason = shown(last, "had just changed");
+      return new Verdict(this, RECENT, reason, late, Set.of(), !before.isEmpty(), missingOf(fresh));
+    }
+    Instant after =
+        before.isEmpty()
+            ? start(late).minus(rule.time())
+            : Collections.max(before, BY_TIME).modified;
+    String how = isMissing(cut.get(0)) ? "could not be read" : "was being written";
+    return partial(shown(cut.get(0), how), late, changes.addedWith(late, after), before);
+  }
+
+  /** Whether the job has lived on after this write: it has renamed the file, or written another. */
+  private boolean isFollowed(Seen last) {
+    boolean isFollowed = last.mostBytes < Changes.TINY_BYTES;
+    for (Seen one : only(changes.names.values(), any -> !any.isLog && changes.isFresh(any))) {
+      boolean isRenamed = one.changed.isAfter(one.modified) && !one.changed.isBefore(last.modified);
+      boolean isLater = !one.isDirectory && one.size > 0 && one.isAfter(last);
+      isFollowed |= isIn(last.name, one.name) ? isRenamed : isLater;
+    }
+    return isFollowed && !last.isDirectory && last.size > 0;
+  }
+
+  /** The files that lead up to this one without a pause, within its directory if that is new. */
+  private List<Seen> burst(Seen last, List<Seen> files) {
+    String directory = changes.directoryOf(last);
+    List<Seen> burst = new ArrayList<>();
+    Instant start = last.began;
+    for (Seen one : files.stream().sorted(BY_TIME.reversed()).toList()) {
+      boolean isInside = isIn(one.name, directory);
+      boolean isNear = isInside || one.isOpen || (directory.equals(last.name) && !last.isDirectory);
+      if (one == last
+          || (isInside && one.isOpen)
+          || (isNear && !rule.isPause(one.modified, start))) {
+        burst.add(one);
+        start = Collections.min(List.of(start, one.began));
+      }
+    }
+    return burst;
+  }
+
+  /** The missing files that have appeared with the last save among these files. */
+  private List<Seen> missingOf(List<Seen> files) {
+    if (missing.isEmpty() || files.isEmpty()) {
+      return List.of();
+    }
+    Seen end = Collections.max(files, BY_TIME);
+    Seen last = files.stream().filter(one -> !one.isMarker).max(BY_TIME).orElse(end);
+    Instant start = start(burst(last, files));
+    String directory = changes.directoryOf(last);
+    List<Seen> parts = new ArrayList<>();
+    for (Seen one : only(changes.names.values(), this::isMissing)) {
+      boolean isLarge = changes.large.contains(one);
+      boolean isBeside = isLarge || (!last.directory.isEmpty() && isIn(one.name, last.directory));
+      boolean isInPlace = isBeside && !changes.isNew(last.name) && !changes.isNew(one.name);
+      boolean isLater = end.isMarker ? one.isAfter(end) : rule.isPause(end.modified, one.modified);
+      boolean mayBeLog = wasOpen(one) && !isLarge && (end.isMarker || !changes.isNew(one.name));
+      boolean isInBurst = !rule.isPause(one.modified, start) && !isLater && !mayBeLog;
+      boolean wasThere = !missing.getOrDefault(one.name, now).isBefore(last.began);
+      if ((isLarge || !one.isLog)
+          && one.modified.isAfter(start.minus(LONGEST_SAVE))
+          && (one == end || isIn(one.name, directory) || (wasThere && (isInPlace || isInBurst)))) {
+        parts.add(one);
+      }
+    }
+    return parts;
+  }
+
+  /** Unless a part of the generation's last save was removed without a successor. */
+  private Verdict whole(Stability stability, List<Seen> save) {
+    Predicate<ArchivedFile> isOfLast = file -> !rule.isPause(file.modified(), changes.savedAt);
+    List<ArchivedFile> gone = only(changes.gone, isOfLast);
+    boolean isDamage =
+        changes.large.isEmpty() || gone.size() < only(changes.saved, isOfLast).size();
+    if (save.isEmpty() && !gone.isEmpty() && isDamage && job != JobState.SUCCEEDED) {
+      return partial(NativeText.shown(gone.get(0).name()) + " was gone", save, Set.of(), save);
+    }
+    return new Verdict(this, stability, "", List.of(), Set.of(), !save.isEmpty(), missingOf(save));
+  }
+
+  /** Without a new save, the state is not worth storing if it lacks a large file. */
+  private Verdict partial(String reason, List<Seen> late, Set<String> added, List<Seen> save) {
+    List<Seen> lacking =
+        save.isEmpty()
+            ? only(late, one -> isMissing(one) && changes.large.contains(one))
+            : only(missingOf(save), one -> !late.contains(one));
+    return new Verdict(this, PARTIAL, reason, late, added, !save.isEmpty(), lacking);
+  }
+
+  /** A mount reports the closes of a job that has ended a little later. */
+  private boolean isOpen(Seen file) {
+    return file.isOpen && job == JobState.RUNNING;
+  }
+
+  /** A lost file that was never closed looks empty, or as it was stored. */
+  private boolean wasOpen(Seen lost) {
+    return lost.isOpen || lost.size == 0 || !changes.isFresh(lost);
+  }
+
+  private boolean isMissing(Seen file) {
+    return missing.containsKey(file.name);
+  }
+
+  private Instant start(List<Seen> files) {
+    return files.stream().map(one -> one.began).min(naturalOrder()).orElse(now);
+  }
+
+  /** For how long these files were being written. */
+  Duration span(List<Seen> files) {
+    return Duration.between(
+        start(files), files.stream().map(one -> one.ended).max(naturalOrder()).orElse(now));
+  }
+
+  private static String shown(Seen file, String how) {
+    return NativeText.shown(file.name) + " " + how;
+  }
+}

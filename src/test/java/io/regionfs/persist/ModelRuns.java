@@ -1,0 +1,128 @@
+package io.regionfs.persist;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.archive.ArchivedFile;
+import io.regionfs.archive.Exclusions;
+import io.regionfs.archive.Workers;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The runs of one job on a {@link ModelDirectory}: real rules, manifests and pruning, but no bytes.
+ */
+final class ModelRuns {
+  final ModelDirectory directory = new ModelDirectory();
+  final Target target = new HeapTarget();
+  private final Map<String, Instant> lost = new HashMap<>();
+  private final QuietRule rule;
+  private final Workers workers;
+  private Assessor assessor;
+  private @Nullable Manifest newest;
+
+  ModelRuns(String marker, Workers workers) {
+    this.workers = workers;
+    rule =
+        new QuietRule(
+            QuietRule.DEFAULT.time(),
+            new Exclusions(marker.isEmpty() ? List.of() : List.of(marker)));
+    assessor = new Assessor(rule);
+    directory.mkdir("");
+  }
+
+  @CanIgnoreReturnValue
+  Restore restart() throws IOException {
+    Restore chosen =
+        Restore.of(target, OptionalLong.empty()).orElseThrow().resumable(Duration.ofMinutes(15));
+    lost.clear();
+    directory.pass(100_000);
+    directory.load(chosen.manifest().entries());
+    newest = chosen.newest().manifest().orElseThrow();
+    assessor = new Assessor(rule);
+    assessor.onLoaded(chosen, target);
+    return chosen;
+  }
+
+  /** Lets half a second pass. Returns whether no save is under way. */
+  @CanIgnoreReturnValue
+  boolean look() {
+    directory.pass(500);
+    return assessor.look(directory.statuses(), lost, directory.now).stability().isWhole();
+  }
+
+  /** A file whose version the target has is not missed. */
+  void lose(String name) {
+    if (stored(name)
+        .filter(entry -> entry.file().modified().equals(directory.get(name).modified))
+        .isEmpty()) {
+      lost.put(name, directory.now);
+    }
+  }
+
+  private Optional<Manifest.Entry> stored(String name) {
+    return Stream.ofNullable(newest)
+        .flatMap(one -> one.files().stream())
+        .filter(entry -> entry.file().name().equals(name))
+        .findAny();
+  }
+
+  void end(JobState state) {
+    directory.pass(100);
+    directory.nodes.forEach((name, node) -> node.isOpen &= lost.containsKey(name));
+    assessor.onJobEnded(state, directory.now);
+  }
+
+  /** Empty if the pass is refused. */
+  @CanIgnoreReturnValue
+  Optional<Manifest> pass() throws IOException {
+    directory.pass(1);
+    SaveRules.Verdict verdict = assessor.look(directory.statuses(), lost, directory.now);
+    if (!verdict.lacking().isEmpty()) {
+      return Optional.empty();
+    }
+    long number = newest == null ? 1 : newest.generation() + 1;
+    String pass = Keys.newPass(number);
+    Set<String> logs = assessor.activity.logs();
+    List<Manifest.Entry> entries =
+        directory.nodes.keySet().stream()
+            .flatMap(
+                name ->
+                    lost.containsKey(name)
+                        ? stored(name).stream()
+                        : Stream.of(directory.entry(name, pass, logs.contains(name))))
+            .toList();
+    if (newest != null && files(entries).equals(files(newest.entries()))) {
+      new History(target).raise(newest, verdict.stability());
+    } else {
+      var header =
+          new Manifest.Header(
+              number, pass, "", "", directory.now, 1, assessor.assess(verdict, number), List.of());
+      newest = new Manifest(header, entries);
+      target.create(newest.key(), ManifestFormat.write(newest));
+    }
+    assessor.continueFrom(newest, new History(target));
+    new Pruner(target, workers).prune(newest, 1);
+    return Optional.of(newest);
+  }
+
+  private static List<ArchivedFile> files(List<Manifest.Entry> entries) {
+    return entries.stream().map(Manifest.Entry::file).toList();
+  }
+
+  List<Manifest> generations() throws IOException {
+    List<Manifest> all = new ArrayList<>();
+    for (long number : Generation.numbers(target)) {
+      all.add(Generation.read(target, number).flatMap(Generation::manifest).orElseThrow());
+    }
+    return all;
+  }
+}

@@ -1,0 +1,124 @@
+package io.regionfs.persist;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.archive.Workers;
+import java.io.IOException;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * One story for each rule. Its words are NAME for a large file, NAME. for a small one, NAME+ for
+ * one that stays open, NAME/ for a directory, -NAME for a removal, !NAME for a loss, and a number
+ * for so many seconds.
+ */
+class SaveRulesTest {
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          # Without a marker
+          ''| 1/a 9 pass 2/a FAILED                               | 1/a
+          ''| 1/a 9 pass 2/a WARNED                               | 1/a 2/a
+          ''| 1/a 9 pass 2/a 2/state. FAILED                      | 1/a 2/a 2/state
+          ''| 1/a 9 pass 2/a 9 FAILED                             | 1/a 2/a
+          ''| 1/a 9 pass 2/a+ 100 FAILED                          | 1/a
+          ''| 1/a 9 pass 2/a 2/b+ 100 pass                        | 1/a
+          ''| 1/a 9 pass 2/ FAILED                                | 1/a
+          ''| 1/a 9 pass 2/a FAILED restart 3/a FAILED            | 1/a 3/a
+          ''| pass 1/a FAILED                                     | 1/a
+          ''| pass 1/a+ pass                                      | ''
+          ''| pass 1/a 1 2/a+ pass                                | 1/a
+          ''| a 9 pass b 1 c 1 d FAILED                           | a b c d
+          ''| 1/a 9 pass 2/a -1 1 3/a -2 FAILED                   | 3/a
+          ''| a last 9 pass b last+ pass                          | a last
+          ''| 1/a 1/b 9 pass -1/b 9 pass                          | 1/a 1/b
+          ''| pass a pass x. a. FAILED                            | a
+          # With a marker
+          m | 1/a 1/m. pass 2/a 2000 SUCCEEDED                    | 1/a 1/m
+          m | 1/a 1/m. pass 2/a 2/m. 3/a FAILED                   | 1/a 1/m 2/a 2/m
+          m | pass 1/a 1/m. 1/b 9 1/step. eval/x. best FAILED     | 1/a 1/b 1/m 1/step best eval/x
+          m | 1/config. 1/a 1/m. 2/config. WARNED                 | 1/a 1/config 1/m
+          m | 1/a 1/m. pass -1 2/a SUCCEEDED                      | 1/a 1/m
+          m | 1/a 1/b 1/m. pass -1/b pass pass                    | 1/a 1/b 1/m
+          m | a m. pass x. a. SUCCEEDED                           | a m
+          m | pass 1/a SUCCEEDED                                  | ''
+          # With a marker that the job never writes
+          m | pass 1/a WARNED restart 2/a WARNED restart 3/a WARNED | 2/a 3/a
+          m | pass 1/a 1000 2/a WARNED                            | 1/a 2/a
+          # Lost files
+          m | 1/a m. pass 2/x/rng. 60 2/y/a m. !2/x/rng pass      | 1/a m
+          m | 1/a m. pass 2/rng. 2/a m. !2/rng pass 3/a m. -2 pass | 1/a 3/a m
+          m | 1/a m. pass pid. 9 2/a m. !pid pass                 | 1/a 2/a m
+          m | c/rng. c/a m. pass c/rng. 60 c/a m. x. !c/rng pass  | c/a c/rng m
+          m | a m. pass b. c m. !b pass                           | a m
+          ''| a 9 pass b+ c !b 9 pass                             | a
+          ''| a 9 pass b c !b 9 pass                              | a
+          ''| a 9 pass b c !b 9 pass d 9 pass x. 9 pass           | a c d x
+          """)
+  void aRestartFindsTheseFiles(String marker, String story, String found) throws IOException {
+    try (Workers workers = new Workers()) {
+      ModelRuns runs = new ModelRuns(marker, workers);
+      for (String word : story.split(" ", -1)) {
+        tell(word, runs);
+      }
+      Manifest loaded = runs.restart().manifest();
+      assertThat(
+              loaded.files().stream()
+                  .map(entry -> entry.file().name())
+                  .collect(Collectors.joining(" ")))
+          .as(story)
+          .isEqualTo(found);
+      assertThat(runs.directory.nodes.keySet()).as("no empty directory").allMatch(found::contains);
+    }
+  }
+
+  private static void tell(String word, ModelRuns runs) throws IOException {
+    String name = word.replaceAll("^[-!]|[.+/]$", "");
+    if (word.equals("pass")) {
+      runs.pass();
+    } else if (word.equals("restart")) {
+      runs.restart();
+    } else if (word.matches("[A-Z]+")) {
+      runs.end(JobState.valueOf(word));
+      runs.pass();
+    } else if (word.matches("\\d+")) {
+      IntStream.range(0, 2 * Integer.parseInt(word)).forEach(any -> runs.look());
+    } else if (word.startsWith("-")) {
+      runs.directory.remove(name);
+    } else if (word.startsWith("!")) {
+      runs.lose(name);
+    } else if (word.endsWith("/")) {
+      runs.directory.mkdir(name);
+    } else {
+      runs.directory.write(name, word.endsWith(".") ? 10 : 8 << 20, word.endsWith("+"));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "100,100,10,true",
+    "100,100,3,false",
+    "100,0,100,true",
+    "50000000,100,10,true",
+    "50000000,0,100,false",
+    "0,50000000,100,false"
+  })
+  void anOpenFileIsALogIfItIsSmallOrKeepsChangingSlowly(
+      long size, long growth, int seconds, boolean isLog) {
+    Activity activity = new Activity(QuietRule.DEFAULT);
+    ModelDirectory directory = new ModelDirectory();
+    directory.write("open", size, true);
+    for (int second = 1; second <= seconds; second++) {
+      directory.pass(1000);
+      if (growth > 0) {
+        directory.append("open", growth, true);
+      }
+      activity.look(directory.statuses(), directory.now);
+    }
+    assertThat(activity.logs().contains("open")).isEqualTo(isLog);
+  }
+}
