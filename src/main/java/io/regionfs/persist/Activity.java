@@ -22,6 +22,7 @@ import java.util.TreeMap;
  */
 final class Activity {
   static final long LARGE_BYTES = 1 << 20;
+  static final long TINY_BYTES = 4096;
   private static final long LOG_BYTES_PER_SECOND = 1 << 20;
   private static final int LOG_CHANGES = 3;
 
@@ -169,7 +170,7 @@ final class Activity {
       one.edits++;
     } else {
       one.rewrites++;
-      one.isLog |= growth > 0 && !isOpen && status.stat().size() < LARGE_BYTES;
+      one.isLog |= !isOpen && !one.isLarge() && growth > 0 && growth < TINY_BYTES + one.size / 8;
     }
   }
 }

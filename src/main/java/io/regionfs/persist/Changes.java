@@ -1,6 +1,7 @@
 package io.regionfs.persist;
 
 import static io.regionfs.persist.Activity.LARGE_BYTES;
+import static io.regionfs.persist.Activity.TINY_BYTES;
 import static java.util.Comparator.naturalOrder;
 import static java.util.stream.Collectors.toSet;
 
@@ -23,7 +24,6 @@ import java.util.stream.Stream;
 final class Changes {
   static final Comparator<Seen> BY_TIME =
       Comparator.comparing((Seen one) -> one.modified).thenComparing(one -> one.name);
-  static final long TINY_BYTES = 4096;
 
   final NavigableMap<String, Seen> names;
 

@@ -73,9 +73,8 @@ public final class History {
     }
     saves = Saves.NONE; // earlier releases have noted none
     for (long number : Generation.numbers(target).headSet(manifest.generation(), true)) {
-      if (read(number, manifest)
-          .filter(one -> !one.files().isEmpty() && stabilityOf(one).isWhole())
-          .isPresent()) {
+      var one = read(number, manifest).filter(any -> !any.files().isEmpty());
+      if (one.isPresent() && stabilityOf(one.get()).isWhole()) {
         saves = saves.withFinished(number, true);
       }
     }

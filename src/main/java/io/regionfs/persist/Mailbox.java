@@ -121,11 +121,8 @@ record Mailbox(Path path) {
     for (Path at = existing.toRealPath();
         at != null && Files.isReadable(at) && !hostsAt(at).isEmpty();
         at = at.getParent()) {
-      places.add(
-          0,
-          at.resolve(
-              Exclusions.OWN_PREFIX
-                  + word(LibC.INSTANCE.getuid() + " " + at.relativize(real) + " " + target)));
+      String name = word(LibC.INSTANCE.getuid() + " " + at.relativize(real) + " " + target);
+      places.add(0, at.resolve(Exclusions.OWN_PREFIX + name));
     }
     return places;
   }

@@ -127,7 +127,7 @@ record SaveRules(
     List<Seen> burst = burst(last, fresh);
     boolean isAlone = burst.size() == 1 && !isFollowed(last);
     List<Seen> cut = new ArrayList<>(only(burst, one -> isOpen(one) && !isMissing(one)));
-    cut.addAll(only(missingOf(fresh), one -> wasOpen(one) || (one == last && isAlone)));
+    cut.addAll(only(missingOf(fresh), one -> one.isOpen || (one == last && isAlone)));
     boolean hasEnded = job.isOrderly() || (job == JobState.FAILED && isFollowed(last));
     if (cut.isEmpty()
         && (hasEnded || burst.stream().allMatch(one -> rule.isPause(one.ended, now)))) {
@@ -161,7 +161,7 @@ record SaveRules(
 
   /** Whether the job has lived on after this write: it has renamed the file, or written another. */
   private boolean isFollowed(Seen last) {
-    boolean isFollowed = last.mostBytes < Changes.TINY_BYTES;
+    boolean isFollowed = last.mostBytes < Activity.TINY_BYTES;
     for (Seen one : only(changes.names.values(), any -> !any.isLog && changes.isFresh(any))) {
       boolean isRenamed = one.changed.isAfter(one.modified) && !one.changed.isBefore(last.modified);
       boolean isLater = !one.isDirectory && one.size > 0 && one.isAfter(last);
@@ -203,7 +203,7 @@ record SaveRules(
       boolean isBeside = isLarge || (!last.directory.isEmpty() && isIn(one.name, last.directory));
       boolean isInPlace = isBeside && !changes.isNew(last.name) && !changes.isNew(one.name);
       boolean isLater = end.isMarker ? one.isAfter(end) : rule.isPause(end.modified, one.modified);
-      boolean mayBeLog = wasOpen(one) && !isLarge && (end.isMarker || !changes.isNew(one.name));
+      boolean mayBeLog = one.isOpen && !isLarge && (end.isMarker || !changes.isNew(one.name));
       boolean isInBurst = !rule.isPause(one.modified, start) && !isLater && !mayBeLog;
       boolean wasThere = !missing.getOrDefault(one.name, now).isBefore(last.began);
       if ((isLarge || !one.isLog)
@@ -239,11 +239,6 @@ record SaveRules(
   /** A mount reports the closes of a job that has ended a little later. */
   private boolean isOpen(Seen file) {
     return file.isOpen && job == JobState.RUNNING;
-  }
-
-  /** A lost file that was never closed looks empty, or as it was stored. */
-  private boolean wasOpen(Seen lost) {
-    return lost.isOpen || lost.size == 0 || !changes.isFresh(lost);
   }
 
   private boolean isMissing(Seen file) {
