@@ -9,7 +9,7 @@ import java.util.function.LongSupplier;
 
 /** The file descriptors of this process. Source: getrlimit(2), RLIMIT_NOFILE. */
 public final class Descriptors {
-  private static final long SYS_PRLIMIT64 = Architecture.choose(302, 261);
+
   private static final int RLIMIT_NOFILE = 7;
   private static final long SYS_DUP3 = Architecture.choose(292, 24);
   private static final long SYS_MEMFD_CREATE = Architecture.choose(319, 279);
@@ -40,14 +40,7 @@ public final class Descriptors {
 
   /** All descriptors are below this number. Another process may change it at any time. */
   public static long limit() {
-    long limits = Memory.allocate(2 * Long.BYTES);
-    try {
-      boolean known = LibC.INSTANCE.syscall(SYS_PRLIMIT64, 0, RLIMIT_NOFILE, 0, limits, 0, 0) == 0;
-      long soft = known ? Memory.getLong(limits) : -1;
-      return soft < 0 ? Integer.MAX_VALUE : soft;
-    } finally {
-      Memory.free(limits);
-    }
+    return Math.min(Integer.MAX_VALUE, ResourceLimits.soft(RLIMIT_NOFILE));
   }
 
   /**

@@ -7,8 +7,11 @@ import java.util.Optional;
 
 /** Whether files of a directory are made of huge pages. Source: tmpfs(5), option huge. */
 public final class HugePages {
-  /** Size of a huge page on x86-64. */
+  /** Size of a huge page where pages have 4 KiB. */
   public static final long BYTES = 2L << 20;
+
+  /** With larger pages, a huge one has 32 or 512 MiB. The node asks for none of those. */
+  public static final boolean ARE_USEFUL = KernelPage.BYTES == 4 << 10;
 
   private static final String OPTION = "huge=";
 

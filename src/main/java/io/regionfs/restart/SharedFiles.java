@@ -28,11 +28,20 @@ final class SharedFiles {
    * @return the address, or {@link #FAILED}
    */
   static long map(int file, long offset, long bytes, long address) {
+    return tryAllocate(file, offset, bytes) ? mapSparse(file, offset, bytes, address) : FAILED;
+  }
+
+  static boolean tryAllocate(int file, long offset, long bytes) {
     while (LibC.INSTANCE.fallocate(file, 0, offset, bytes) != 0) {
       if (LibC.errno() != Errno.EINTR.code()) {
-        return FAILED;
+        return false;
       }
     }
+    return true;
+  }
+
+  /** As {@link #map}, but a page must not be touched before {@link #tryAllocate}. */
+  static long mapSparse(int file, long offset, long bytes, long address) {
     return LibC.INSTANCE.mmap(
         address, bytes, READ_WRITE, LibC.MAP_SHARED | fixed(address), file, offset);
   }

@@ -11,6 +11,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.BitSet;
 
 /**
  * The twins of mapped pages (decision 16), in a file beside the lent memory. With them, the next
@@ -29,14 +30,22 @@ public final class TwinFile implements AutoCloseable {
 
   private static final int LABEL_BYTES = 32;
   private static final long PAGES_BYTES = (long) CHUNK_PAGES * KernelPage.BYTES;
-  private static final long CHUNK_BYTES = LABELS_BYTES + PAGES_BYTES;
+  public static final long CHUNK_BYTES = LABELS_BYTES + PAGES_BYTES;
   private static final String CURRENT = "twins";
 
   /** The file of an earlier process, until all its twins are in the current one. */
   private static final String INHERITED = "twins.old";
 
+  private static final int MOST_SEAMS = 2048;
+
   private final int file;
   private final FileStore tmpfs;
+
+  /** The chunks for which the tmpfs had no room. */
+  private final BitSet anonymous = new BitSet();
+
+  /** How often such a chunk borders on another kind. Each time costs the process a mapping. */
+  private int seams;
 
   /** Takes a twin. The bytes are valid during the call. */
   public interface Reader {
@@ -129,17 +138,57 @@ public final class TwinFile implements AutoCloseable {
     Memory.putLongVolatile(label, inode);
   }
 
-  /** Replaces the memory of an unused chunk by a part of the file. False if that has no room. */
-  public boolean map(int chunk, long labels, long pages) {
-    long offset = chunk * CHUNK_BYTES;
-    return SharedFiles.map(file, offset + LABELS_BYTES, PAGES_BYTES, pages) != SharedFiles.FAILED
-        && SharedFiles.map(file, offset, LABELS_BYTES, labels) != SharedFiles.FAILED;
+  /**
+   * Maps so many chunks as one mapping, which the caller unmaps. Returns its address, or -1. A
+   * chunk must not be touched before {@link #tryAllocate}.
+   */
+  public long map(int chunks) {
+    anonymous.clear();
+    seams = 0;
+    return SharedFiles.mapSparse(file, 0, chunks * CHUNK_BYTES, 0);
   }
 
-  /** Undoes {@link #map}, and frees the memory. */
-  public void unmap(int chunk, long labels, long pages) {
-    SharedFiles.anonymous(labels, LABELS_BYTES);
-    SharedFiles.anonymous(pages, PAGES_BYTES);
+  /**
+   * Gives an unused chunk memory. If the tmpfs is full, it gets anonymous memory instead, whose
+   * twins end with the process.
+   *
+   * @param address of the chunk in the mapping
+   */
+  public boolean tryAllocate(int chunk, long address) {
+    if (anonymous.get(chunk) || SharedFiles.tryAllocate(file, chunk * CHUNK_BYTES, CHUNK_BYTES)) {
+      return true;
+    }
+    if (!maySwitch(chunk) || SharedFiles.anonymous(address, CHUNK_BYTES) == SharedFiles.FAILED) {
+      return false;
+    }
+    onSwitched(chunk);
+    return true;
+  }
+
+  private boolean maySwitch(int chunk) {
+    return seams + seamsOfSwitch(chunk) <= MOST_SEAMS;
+  }
+
+  private void onSwitched(int chunk) {
+    seams += seamsOfSwitch(chunk);
+    anonymous.flip(chunk);
+  }
+
+  /** How {@link #seams} changes if a chunk gets the other kind of memory. */
+  private int seamsOfSwitch(int chunk) {
+    boolean kind = anonymous.get(chunk);
+    return ((chunk > 0 && anonymous.get(chunk - 1)) == kind ? 1 : -1)
+        + (anonymous.get(chunk + 1) == kind ? 1 : -1);
+  }
+
+  /** Frees the file's memory of a chunk. */
+  public void free(int chunk, long address) {
+    if (anonymous.get(chunk)
+        && maySwitch(chunk)
+        && SharedFiles.mapSparse(file, chunk * CHUNK_BYTES, CHUNK_BYTES, address)
+            != SharedFiles.FAILED) {
+      onSwitched(chunk);
+    }
     LibC.INSTANCE.fallocate(
         file,
         LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE,

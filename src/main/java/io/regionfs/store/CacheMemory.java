@@ -19,9 +19,6 @@ import org.slf4j.LoggerFactory;
 final class CacheMemory implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(CacheMemory.class);
 
-  /** Few, because the kernel reads most replicas itself. */
-  private static final int MAPPINGS = 1024;
-
   private final Path directory;
 
   /** Null: the directory is in that of the lent memory. */
@@ -55,7 +52,7 @@ final class CacheMemory implements AutoCloseable {
             host.environment(),
             files,
             new Budget(Long.MAX_VALUE),
-            new MappedChunks(files, MAPPINGS),
+            new MappedChunks(files, MappingBudget.OF_PROCESS.cachedChunks()),
             host.exposures(),
             new Allowances(host.environment()),
             host.atomics(),

@@ -1,7 +1,6 @@
 package io.regionfs.store;
 
 import io.regionfs.posix.KernelPage;
-import io.regionfs.posix.MappingLimit;
 import java.nio.file.Path;
 
 /**
@@ -26,10 +25,6 @@ public record LentMemoryOptions(
     long pinBudgetBytes,
     int maxExposures,
     int maxMappings) {
-  /** A key keeps its chunk mapped, and on some devices has a second mapping. */
-  public static final int DEFAULT_MAX_EXPOSURES = MappingLimit.ofHost() / 3;
-
-  public static final int DEFAULT_MAX_MAPPINGS = MappingLimit.ofHost() / 6;
 
   public LentMemoryOptions {
     if (budgetBytes < 0) {

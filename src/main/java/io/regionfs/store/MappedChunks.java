@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.AddressSpace;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
@@ -69,7 +70,7 @@ final class MappedChunks implements AutoCloseable {
   @GuardedBy("this")
   private long mapOrEvict(InodeId inode, long offset) {
     try {
-      return files.map(inode, offset, MappedChunk.BYTES);
+      return mapChunk(inode, offset);
     } catch (FsException e) {
       if (e.errno() != Errno.ENOMEM) {
         throw e;
@@ -79,8 +80,16 @@ final class MappedChunks implements AutoCloseable {
       List<MappedChunk> victims = new ArrayList<>();
       evictDownTo(mapped.size() / 2, Integer.MAX_VALUE, victims);
       victims.forEach(MappedChunk::unmap);
-      return files.map(inode, offset, MappedChunk.BYTES);
+      return mapChunk(inode, offset);
     }
+  }
+
+  private long mapChunk(InodeId inode, long offset) {
+    if (AddressSpace.spareBytes() < MappedChunk.BYTES) {
+      throw new FsException(
+          Errno.ENOMEM, "the file's host has no addresses left to map it: raise its ulimit -v");
+    }
+    return files.map(inode, offset, MappedChunk.BYTES);
   }
 
   @GuardedBy("this")

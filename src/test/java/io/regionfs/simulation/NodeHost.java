@@ -18,6 +18,7 @@ import io.regionfs.proto.ProcessSite;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.MappingBudget;
 import io.regionfs.store.TestMemory;
 import io.regionfs.threads.Workers;
 import io.regionfs.verbs.FabricListener;
@@ -173,7 +174,7 @@ public final class NodeHost extends Host {
             memoryBytes,
             cluster.keys.pinBudgetBytes(),
             cluster.keys.most(),
-            LentMemoryOptions.DEFAULT_MAX_MAPPINGS);
+            MappingBudget.OF_PROCESS.chunks());
     NodeCore core =
         new NodeCore(
             session,

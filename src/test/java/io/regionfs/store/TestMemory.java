@@ -18,7 +18,7 @@ public final class TestMemory {
         directory,
         budgetBytes,
         pinBudgetBytes,
-        LentMemoryOptions.DEFAULT_MAX_EXPOSURES,
-        LentMemoryOptions.DEFAULT_MAX_MAPPINGS);
+        MappingBudget.OF_PROCESS.softKeys(),
+        MappingBudget.OF_PROCESS.chunks());
   }
 }

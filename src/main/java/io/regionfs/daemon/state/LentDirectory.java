@@ -10,6 +10,7 @@ import io.regionfs.posix.ShellWords;
 import io.regionfs.posix.SpareMemory;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.MappingBudget;
 import io.regionfs.store.MemoryDirectory;
 import io.regionfs.verbs.DeviceLimits;
 import java.io.IOException;
@@ -158,10 +159,12 @@ public final class LentDirectory implements AutoCloseable {
             base.resolve(clusterId),
             place.files(),
             budget,
-            node.hugePages() == HugePageUse.AUTO && !hugePages.equals("never"),
+            node.hugePages() == HugePageUse.AUTO
+                && HugePages.ARE_USEFUL
+                && !hugePages.equals("never"),
             pins.bytes(),
             pins.registrations(),
-            LentMemoryOptions.DEFAULT_MAX_MAPPINGS),
+            MappingBudget.OF_PROCESS.chunks()),
         hugePages,
         found,
         place.refusal(),

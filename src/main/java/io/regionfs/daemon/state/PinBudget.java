@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
 import io.regionfs.posix.KernelPage;
-import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.MappingBudget;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.MemoryLock;
 import io.regionfs.verbs.disni.FabricRequest;
@@ -42,12 +42,12 @@ record PinBudget(long bytes, int registrations) {
     long wanted =
         Math.max(KEYS_PER_BYTE * Math.min(lentBytes, Long.MAX_VALUE / KEYS_PER_BYTE), LEAST_BYTES);
     if (device == null) {
-      return new PinBudget(wanted, LentMemoryOptions.DEFAULT_MAX_EXPOSURES);
+      return new PinBudget(wanted, MappingBudget.OF_PROCESS.softKeys());
     }
     boolean locks = !pinning.pagesOnDemand(device, lock);
     long lockable = locks ? lock.lockableBytes() / 2 : Long.MAX_VALUE;
     long registrations =
-        Math.min(LentMemoryOptions.DEFAULT_MAX_EXPOSURES, device.registrations() / 2);
+        Math.min(MappingBudget.OF_PROCESS.deviceKeys(), device.registrations() / 2);
     return new PinBudget(
         Math.max(2L * KernelPage.BYTES, Math.min(wanted, lockable)),
         (int) Math.max(2, registrations));

@@ -1,5 +1,6 @@
 package io.regionfs.fs.pages;
 
+import io.regionfs.posix.AddressSpace;
 import io.regionfs.posix.HugePages;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
@@ -9,9 +10,10 @@ import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Allocates pages in one reserved range of addresses. The lowest free page is taken first. The
- * range gets memory in chunks, which are huge pages where the kernel has some. A chunk without used
- * pages keeps its memory until {@link #releaseOne} releases it. Not for several threads.
+ * Allocates pages in one reserved range of addresses, which is one mapping. The lowest free page is
+ * taken first. The range gets memory in chunks, which are huge pages where the kernel has some. A
+ * chunk without used pages keeps its memory until {@link #releaseOne} releases it. Not for several
+ * threads.
  *
  * <p>This is not done by a heap, because a heap returns pages to the kernel one by one. Each of
  * them then costs a page fault when it is used again.
@@ -22,12 +24,16 @@ public final class PageSlab implements AutoCloseable {
   private static final int CHUNK_PAGES = (int) (HugePages.BYTES / KernelPage.BYTES);
   private static final int MADV_DONTNEED = 4;
   private static final int MADV_HUGEPAGE = 14;
+  private static final int MADV_NOHUGEPAGE = 15;
 
   private final long mapping;
   private final long mappingBytes;
 
-  /** The first page; a multiple of the size of a huge page. */
+  /** The first page. In anonymous memory it is a multiple of the size of a huge page. */
   private final long base;
+
+  /** From one chunk to the next. A file has the labels in between. */
+  private final long chunkStep;
 
   private final BitSet free;
 
@@ -47,7 +53,7 @@ public final class PageSlab implements AutoCloseable {
 
   private int leastSpare;
 
-  /** The labels of all chunks, as {@link TwinFile} has them. */
+  /** Without a file, the labels of all chunks. */
   private final long labels;
 
   /** Null: chunks are anonymous memory. */
@@ -57,7 +63,11 @@ public final class PageSlab implements AutoCloseable {
     this.file = file;
     this.mapping = mapping;
     this.mappingBytes = mappingBytes;
-    this.base = (mapping + HugePages.BYTES - 1) / HugePages.BYTES * HugePages.BYTES;
+    this.chunkStep = file != null ? TwinFile.CHUNK_BYTES : HugePages.BYTES;
+    this.base =
+        file != null
+            ? mapping + TwinFile.LABELS_BYTES
+            : (mapping + HugePages.BYTES - 1) / HugePages.BYTES * HugePages.BYTES;
     int chunks = (pages + CHUNK_PAGES - 1) / CHUNK_PAGES;
     labels = base + chunks * HugePages.BYTES;
     free = new BitSet(pages);
@@ -66,52 +76,66 @@ public final class PageSlab implements AutoCloseable {
     held = new BitSet(chunks);
   }
 
-  /**
-   * @throws OutOfMemoryError if the range of addresses cannot be reserved
-   */
-  static PageSlab create(int pages, @Nullable TwinFile file) {
+  /** Null if the range of addresses cannot be reserved. */
+  static @Nullable PageSlab create(int pages, @Nullable TwinFile file) {
     int chunks = (pages + CHUNK_PAGES - 1) / CHUNK_PAGES;
-    long bytes = (chunks + 1) * HugePages.BYTES + chunks * TwinFile.LABELS_BYTES;
+    long bytes = (chunks + 1) * TwinFile.CHUNK_BYTES;
+    if (bytes > AddressSpace.spareBytes()) {
+      return null;
+    }
     int flags = LibC.MAP_PRIVATE | LibC.MAP_ANONYMOUS | LibC.MAP_NORESERVE;
-    long mapping = C.mmap(0, bytes, LibC.PROT_READ | LibC.PROT_WRITE, flags, -1, 0);
+    long mapping =
+        file != null
+            ? file.map(chunks + 1)
+            : C.mmap(0, bytes, LibC.PROT_READ | LibC.PROT_WRITE, flags, -1, 0);
     if (mapping == -1) {
-      throw new OutOfMemoryError("mmap of " + bytes + " bytes: errno " + LibC.errno());
+      return null;
     }
     PageSlab slab = new PageSlab(mapping, bytes, pages, file);
-    // Only advice: a kernel without huge pages refuses it.
-    int unused = C.madvise(slab.base, chunks * HugePages.BYTES, MADV_HUGEPAGE);
+    if (file == null) {
+      // Only advice: a kernel without huge pages refuses it.
+      int unused =
+          C.madvise(
+              slab.base,
+              chunks * HugePages.BYTES,
+              HugePages.ARE_USEFUL ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+    }
     return slab;
   }
 
-  /** Takes a page, whose content is undefined. Returns its address; 0 if no page is free. */
+  /** Takes a page, whose content is undefined. Returns its address; 0 if there is none. */
   long take() {
     int page = free.nextSetBit(freeFrom);
     if (page < 0) {
       return 0;
     }
+    int chunk = page / CHUNK_PAGES;
+    if (!held.get(chunk)) {
+      if (file != null && !file.tryAllocate(chunk, labelsOf(chunk))) {
+        return 0;
+      }
+      held.set(chunk);
+    } else if (used[chunk] == 0) {
+      spare--;
+      leastSpare = Math.min(leastSpare, spare);
+    }
+    used[chunk]++;
     free.clear(page);
     freeFrom = page + 1;
-    int chunk = page / CHUNK_PAGES;
-    if (used[chunk]++ == 0) {
-      if (held.get(chunk)) {
-        spare--;
-        leastSpare = Math.min(leastSpare, spare);
-      } else {
-        held.set(chunk);
-        if (file != null && !file.map(chunk, labelsOf(chunk), pagesOf(chunk))) {
-          file.unmap(chunk, labelsOf(chunk), pagesOf(chunk)); // these twins end with the process
-        }
-      }
-    }
-    return base + (long) page * KernelPage.BYTES;
+    return pagesOf(chunk) + (long) (page % CHUNK_PAGES) * KernelPage.BYTES;
+  }
+
+  private int pageAt(long address) {
+    int chunk = (int) ((address - base) / chunkStep);
+    return chunk * CHUNK_PAGES + (int) (address - pagesOf(chunk)) / KernelPage.BYTES;
   }
 
   private long labelsOf(int chunk) {
-    return labels + chunk * TwinFile.LABELS_BYTES;
+    return file != null ? mapping + chunk * chunkStep : labels + chunk * TwinFile.LABELS_BYTES;
   }
 
   private long pagesOf(int chunk) {
-    return base + chunk * HugePages.BYTES;
+    return base + chunk * chunkStep;
   }
 
   /**
@@ -119,7 +143,7 @@ public final class PageSlab implements AutoCloseable {
    * has taken.
    */
   void label(long address, long inode, long number, int zeroedFrom) {
-    int page = (int) ((address - base) / KernelPage.BYTES);
+    int page = pageAt(address);
     TwinFile.label(labelsOf(page / CHUNK_PAGES), page % CHUNK_PAGES, inode, number, zeroedFrom);
   }
 
@@ -134,7 +158,7 @@ public final class PageSlab implements AutoCloseable {
 
   void give(long address) {
     label(address, 0, 0, 0);
-    int page = (int) ((address - base) / KernelPage.BYTES);
+    int page = pageAt(address);
     free.set(page);
     freeFrom = Math.min(freeFrom, page);
     int chunk = page / CHUNK_PAGES;
@@ -167,10 +191,10 @@ public final class PageSlab implements AutoCloseable {
     }
     if (chunk >= 0) {
       if (file != null) {
-        file.unmap(chunk, labelsOf(chunk), pagesOf(chunk));
+        file.free(chunk, labelsOf(chunk));
       }
       // If the kernel refuses, the chunk keeps its memory, and its next user gets it.
-      int unused = C.madvise(base + chunk * HugePages.BYTES, HugePages.BYTES, MADV_DONTNEED);
+      int unused = C.madvise(pagesOf(chunk), HugePages.BYTES, MADV_DONTNEED);
       held.clear(chunk);
       spare--;
       leastSpare = Math.min(leastSpare, spare);

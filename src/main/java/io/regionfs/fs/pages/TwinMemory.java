@@ -1,6 +1,7 @@
 package io.regionfs.fs.pages;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.posix.AddressSpace;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.restart.TwinFile;
 import java.io.IOException;
@@ -11,13 +12,15 @@ import org.jspecify.annotations.Nullable;
 /** Memory for twins, up to a fixed number of pages. For any thread. */
 public final class TwinMemory implements AutoCloseable {
 
-  /** For reads that can wait no longer. Only its addresses are reserved. */
-  private static final int OVERDRAFT_PAGES = (1 << 30) / KernelPage.BYTES;
+  private static final long MOST_OVERDRAFT_BYTES = 1 << 30;
 
   /** So much is kept however short the host is of memory. */
   static final int LEAST_PAGES = (64 << 20) / KernelPage.BYTES;
 
   private final int mostPages;
+
+  /** For reads that can wait no longer. Only its addresses are reserved. */
+  private final int overdraftPages;
 
   /** Less than {@link #mostPages} while programs want the memory. */
   @GuardedBy("this")
@@ -39,7 +42,10 @@ public final class TwinMemory implements AutoCloseable {
   private CompletableFuture<Void> free = CompletableFuture.completedFuture(null);
 
   TwinMemory(long bytes) {
-    mostPages = (int) Math.min(bytes / KernelPage.BYTES, Integer.MAX_VALUE / 2);
+    long addresses = AddressSpace.spareBytes() / 8;
+    overdraftPages = (int) (Math.min(MOST_OVERDRAFT_BYTES, addresses) / KernelPage.BYTES);
+    mostPages =
+        (int) Math.min(Math.min(bytes, addresses) / KernelPage.BYTES, Integer.MAX_VALUE / 2);
     room = mostPages;
   }
 
@@ -63,20 +69,24 @@ public final class TwinMemory implements AutoCloseable {
 
   /** As {@link #take}, beyond the room. */
   synchronized int overdraw(long[] pages, int from) {
-    return take(pages, from, mostPages + OVERDRAFT_PAGES);
+    return take(pages, from, mostPages + overdraftPages);
   }
 
   @GuardedBy("this")
   private int take(long[] pages, int from, int limit) {
     int end = from + Math.max(0, Math.min(pages.length - from, limit - usedPages));
     if (end > from && slab == null) {
-      slab = PageSlab.create(mostPages + OVERDRAFT_PAGES, file);
+      slab = PageSlab.create(mostPages + overdraftPages, file);
     }
-    for (int i = from; i < end && slab != null; i++) {
-      pages[i] = slab.take();
+    int next = from;
+    for (; next < end && slab != null; next++) {
+      pages[next] = slab.take();
+      if (pages[next] == 0) {
+        break;
+      }
     }
-    usedPages += end - from;
-    return end;
+    usedPages += next - from;
+    return next;
   }
 
   /** Called before the first page is taken. The caller closes the file, after this object. */

@@ -2,7 +2,7 @@ package io.regionfs.daemon.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.store.LentMemoryOptions;
+import io.regionfs.store.MappingBudget;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.MemoryLock;
@@ -22,7 +22,7 @@ class PinBudgetTest {
   @Test
   void theSoftwareDeviceLocksNothing() {
     assertThat(PinBudget.of(1024 * MIB, null, Pinning.ON_DEMAND, SMALL))
-        .isEqualTo(new PinBudget(4096 * MIB, LentMemoryOptions.DEFAULT_MAX_EXPOSURES));
+        .isEqualTo(new PinBudget(4096 * MIB, MappingBudget.OF_PROCESS.softKeys()));
   }
 
   @Test

@@ -5,12 +5,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.posix.HugePages;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
+import io.regionfs.restart.TwinFile;
 import io.regionfs.testing.Seeds;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 public class TwinMemoryTest {
 
@@ -133,5 +140,34 @@ public class TwinMemoryTest {
     assertThat(memory.heldBytes()).isEqualTo(HugePages.BYTES);
     memory.give(page);
     assertThat(memory.heldBytes()).isZero();
+  }
+
+  @Test
+  void twinsInAFileAreOneMappingAndReachTheNextProcess(@TempDir Path directory) throws IOException {
+    try (TwinFile file = TwinFile.create(directory);
+        TwinMemory some = new TwinMemory(256L << 30)) {
+      some.keepIn(file);
+      long[] pages = take(some, 8 * CHUNK_PAGES);
+      for (int chunk = 0; chunk < 8; chunk += 2) {
+        some.give(Arrays.copyOfRange(pages, chunk * CHUNK_PAGES, (chunk + 1) * CHUNK_PAGES));
+        Arrays.fill(pages, chunk * CHUNK_PAGES, (chunk + 1) * CHUNK_PAGES, 0);
+      }
+      some.trim();
+      some.trim();
+      assertThat(Files.readAllLines(Path.of("/proc/self/maps")))
+          .filteredOn(line -> line.contains(directory.toString()))
+          .hasSize(1);
+
+      Memory.putLong(pages[pages.length - 1], 42);
+      some.label(pages[pages.length - 1], 7, 9, 11);
+      List<Long> found = new ArrayList<>();
+      TwinFile.setAside(directory);
+      TwinFile.readInherited(
+          directory,
+          (inode, page, bytes, zeroedFrom) ->
+              found.addAll(List.of(inode.value(), page, Memory.getLong(bytes))));
+      assertThat(found).containsExactly(7L, 9L, 42L);
+      some.give(pages);
+    }
   }
 }
