@@ -17,6 +17,15 @@ public interface PageDropper {
   void dropPages(InodeId inode, long offset, long length);
 
   /**
+   * The same for a file of which the kernel may be writing back many pages by itself. Returns false
+   * if some of the range may still come.
+   */
+  default boolean dropAndAwaitStores(InodeId inode, long offset, long length) {
+    dropPages(inode, offset, length);
+    return true;
+  }
+
+  /**
    * As {@link #dropPages} of the whole file, but the kernel keeps the pages. {@link #endWriteBacks}
    * must follow some time.
    *

@@ -510,6 +510,11 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   }
 
   @Override
+  public boolean dropAndAwaitStores(InodeId inode, long offset, long length) {
+    return pages.dropAndAwaitStores(inode.value(), offset, length);
+  }
+
+  @Override
   public boolean tryWriteBack(InodeId inode) {
     return writeBacks.tryWriteBack(inode);
   }

@@ -1,6 +1,7 @@
 package io.regionfs.fuse.cache.notices;
 
 import io.regionfs.fuse.protocol.FuseChannel;
+import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.transport.SelfRequest;
 import io.regionfs.threads.SystemEnvironment;
 import java.nio.file.Path;
@@ -59,6 +60,10 @@ public final class PageInvalidator implements AutoCloseable {
 
   private static final long PAUSE_NANOS = Duration.ofMillis(1).toNanos();
 
+  /** With fewer in progress, the kernel holds none back: read-ahead stops at the threshold. */
+  static final int MANY_WRITES = FuseLimits.MAX_BACKGROUND - FuseLimits.CONGESTION_THRESHOLD;
+
+  private final long patienceNanos;
   private final FuseChannel channel;
   private final Runnable waiting;
   private final Supplier<BooleanSupplier> received;
@@ -79,6 +84,15 @@ public final class PageInvalidator implements AutoCloseable {
    */
   public PageInvalidator(
       FuseChannel channel, Runnable waiting, Supplier<BooleanSupplier> received) {
+    this(channel, waiting, received, PATIENCE);
+  }
+
+  PageInvalidator(
+      FuseChannel channel,
+      Runnable waiting,
+      Supplier<BooleanSupplier> received,
+      Duration patience) {
+    this.patienceNanos = patience.toNanos();
     this.channel = channel;
     this.waiting = waiting;
     this.received = received;
@@ -106,7 +120,15 @@ public final class PageInvalidator implements AutoCloseable {
    * @param length in bytes; a range that ends beyond 2^63 reaches to the end of the file
    */
   public void drop(long inode, long offset, long length) {
-    drop(inode, offset, length, true);
+    boolean unused = drop(inode, offset, length, () -> settle(inode));
+  }
+
+  /**
+   * As {@link #drop}, and also waits for the WRITE requests that the kernel holds back because too
+   * many are in progress. Returns false if pages of the range may still come.
+   */
+  public boolean dropAndAwaitStores(long inode, long offset, long length) {
+    return length <= 0 || drop(inode, offset, length, () -> settleBacklog(inode, offset, length));
   }
 
   /**
@@ -114,20 +136,16 @@ public final class PageInvalidator implements AutoCloseable {
    * earlier may still be under way: the kernel waits for them before it reads their pages.
    */
   public void dropStale(long inode, long offset, long length) {
-    drop(inode, offset, length, false);
+    boolean unused = drop(inode, offset, length, () -> true);
   }
 
-  private void drop(long inode, long offset, long length, boolean saved) {
-    boolean unused =
-        length > 0
-            && whileWaiting(
-                () -> {
-                  KernelNotifier.invalidate(channel, inode, offset, length);
-                  if (saved) {
-                    settle(inode);
-                  }
-                  return true;
-                });
+  private boolean drop(long inode, long offset, long length, BooleanSupplier then) {
+    return length > 0
+        && whileWaiting(
+            () -> {
+              KernelNotifier.invalidate(channel, inode, offset, length);
+              return then.getAsBoolean();
+            });
   }
 
   /** The thread that is in the kernel while this one sends a message. */
@@ -156,7 +174,59 @@ public final class PageInvalidator implements AutoCloseable {
   }
 
   /**
-   * Waits until the WRITE requests that the kernel sent before the message have been answered.
+   * Waits until the WRITE requests that the kernel sent before the message have been answered. Each
+   * has deadlines of its own, so this waits as long as the kernel does since Linux 6.16. Returns
+   * false if one may have been missed.
+   */
+  private boolean settle(long inode) {
+    SelfRequest known = selfRequest;
+    if (known == null) {
+      return true;
+    }
+    boolean complete = awaitReceipt(known);
+    CompletableFuture<?> saved = writes.ofFile(inode);
+    for (boolean first = true; !await(saved); first = false) {
+      if (state.get() >= CLOSED) {
+        return false;
+      }
+      if (first) {
+        LOG.warn(
+            "Programs wait until the mapped pages of inode {} are saved: its home or the link is slow",
+            inode);
+      }
+    }
+    return complete;
+  }
+
+  /**
+   * A self request overtakes the requests that the kernel holds back. So this settles again and
+   * again, until too few were in progress for that. It gives up if only other pages keep coming.
+   */
+  private boolean settleBacklog(long inode, long offset, long length) {
+    try (PendingPageWrites.Watch range = writes.watch(inode, offset, length)) {
+      long deadline = System.nanoTime() + patienceNanos;
+      while (true) {
+        long endedBefore = writes.ended();
+        boolean complete = settle(inode);
+        if (!complete || writes.begun() - endedBefore < MANY_WRITES) {
+          return complete;
+        }
+        boolean unused = await(writes.nextEnd());
+        deadline = range.takeSeen() ? System.nanoTime() + patienceNanos : deadline;
+        if (isOver(deadline)) {
+          return false;
+        }
+      }
+    }
+  }
+
+  private boolean await(CompletableFuture<?> future) {
+    return SystemEnvironment.ofProcess().awaitUninterruptibly(future, patienceNanos);
+  }
+
+  /**
+   * Waits until {@link #writes} knows the requests that the kernel has sent. False after the
+   * deadline.
    *
    * <p>The kernel hands out requests in order. So when a self request has been answered, threads
    * have received all requests that were sent before it. But a thread may not have reported its
@@ -164,25 +234,23 @@ public final class PageInvalidator implements AutoCloseable {
    * self requests until each of these threads has reported one. This works because the kernel wakes
    * the thread that has waited longest.
    */
-  private void settle(long inode) {
-    SelfRequest known = selfRequest;
-    if (known == null) {
-      return;
+  private boolean awaitReceipt(SelfRequest request) {
+    request.ask();
+    if (channel.takesTurns()) {
+      return true;
     }
-    long deadline = System.nanoTime() + PATIENCE.toNanos();
-    known.ask();
-    if (!channel.takesTurns()) {
-      BooleanSupplier told = received.get();
-      for (int asked = 1; !told.getAsBoolean() && !isOver(deadline); asked++) {
-        if (asked % MANY_REQUESTS == 0) {
-          LockSupport.parkNanos(this, PAUSE_NANOS); // a thread may be waiting for a processor
-        }
-        known.ask();
+    long deadline = System.nanoTime() + patienceNanos;
+    BooleanSupplier told = received.get();
+    for (int asked = 1; !told.getAsBoolean(); asked++) {
+      if (isOver(deadline)) {
+        return false;
       }
+      if (asked % MANY_REQUESTS == 0) {
+        LockSupport.parkNanos(this, PAUSE_NANOS); // a thread may be waiting for a processor
+      }
+      request.ask();
     }
-    if (!writes.await(inode, deadline)) {
-      LOG.warn("pages of inode {} were dropped and are not saved yet", inode);
-    }
+    return true;
   }
 
   private boolean isOver(long deadline) {

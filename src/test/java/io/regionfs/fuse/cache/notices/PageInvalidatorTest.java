@@ -11,6 +11,7 @@ import io.regionfs.fuse.protocol.RequestLayout.Write;
 import io.regionfs.fuse.transport.CurrentRequest;
 import io.regionfs.fuse.transport.Interrupts;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -116,5 +117,44 @@ public class PageInvalidatorTest {
     staysOpen(dropping);
     pages.stop();
     dropping.get();
+  }
+
+  private PageInvalidator impatient(Path notMounted) {
+    PageInvalidator made =
+        new PageInvalidator(channel, () -> {}, () -> () -> true, Duration.ofMillis(10));
+    made.awaitWritesAt(notMounted);
+    return made;
+  }
+
+  private void receivePage(PageInvalidator at, long number, long inode) {
+    RequestBuilder write = new RequestBuilder(Opcode.WRITE, number, inode).int64(1, 0);
+    request.received(
+        write.int32(4, Write.FROM_CACHE).int64(0).int32(0, 0).data(new byte[4]).into(buffer));
+    at.writes().begin(request);
+  }
+
+  @Test
+  void aSlowPageIsWaitedForBeyondTheWarning(@TempDir Path notMounted) throws Exception {
+    try (PageInvalidator slow = impatient(notMounted)) {
+      receivePage(slow, REQUEST, INODE);
+      CompletableFuture<Void> dropping =
+          CompletableFuture.runAsync(
+              () -> assertThat(slow.dropAndAwaitStores(INODE, 0, 4096)).isTrue());
+      staysOpen(dropping);
+      slow.writes().end(REQUEST);
+      dropping.get();
+    }
+  }
+
+  @Test
+  void pagesDoNotCountAsSavedWhileTheKernelMayHoldThemBack(@TempDir Path notMounted) {
+    try (PageInvalidator busy = impatient(notMounted)) {
+      for (int number = 1; number <= PageInvalidator.MANY_WRITES; number++) {
+        receivePage(busy, 2L * number, INODE + 1);
+      }
+      assertThat(busy.dropAndAwaitStores(INODE, 0, 4096)).isFalse();
+      busy.writes().end(2);
+      assertThat(busy.dropAndAwaitStores(INODE, 0, 4096)).isTrue();
+    }
   }
 }
