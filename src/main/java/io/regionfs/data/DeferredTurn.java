@@ -46,6 +46,6 @@ public abstract class DeferredTurn implements Region.Turn {
     Extension extension = new Extension(offset, runs, end, id);
     return fills.isEmpty()
         ? extend(extension, null, 0)
-        : extend(extension, fills.get(0).source, fills.get(0).position - runs.first());
+        : extend(extension, fills.get(0).source, fills.get(0).position - runs.start(0));
   }
 }

@@ -14,13 +14,19 @@ import io.regionfs.verbs.TransferException;
 
 /**
  * Writes that the home carries out: those that may move the end of a direct region, because the
- * home's kernel may move it too, and all to a region of which other hosts have copies. A few bytes
- * are part of the call. More bytes are first written one-sided into memory that the home provides
- * for them.
+ * home's kernel may move it too, those with a mask, and all to a region of which other hosts have
+ * copies. A few bytes are part of the call. More bytes are first written one-sided into memory that
+ * the home provides for them.
  */
 final class ForwardedWriter {
   /** Most bytes that one call writes. An append is always one call, however long. */
   private static final int CHUNK_BYTES = 1 << 20;
+
+  /** The mask of so many bytes fits one message. */
+  private static final int MASKED_BYTES = 192 << 10;
+
+  /** So do that many bytes with the list of their runs, for a home that takes no masks. */
+  private static final int LISTED_BYTES = 8 << 10;
 
   private ForwardedWriter() {}
 
@@ -38,26 +44,59 @@ final class ForwardedWriter {
   /** As {@link #write}, but nothing is written beyond the size. */
   static void overwrite(Transfer transfer, long offset, int length, Local local)
       throws TransferException, RpcException, InterruptedException {
-    for (int done = 0; done < length; ) {
-      int bytes = Math.min(CHUNK_BYTES, length - done);
-      overwrite(
-          transfer,
-          offset + done,
-          PageRuns.whole(bytes),
-          new Local(local.address() + done, local.key()));
-      done += bytes;
-    }
+    overwrite(transfer, offset, ChangedBytes.whole(length), local);
   }
 
   /** As {@link RemotePageWriter#overwrite}. One attempt, which may be repeated. */
-  static void overwrite(Transfer transfer, long offset, PageRuns runs, Local local)
+  static void overwrite(Transfer transfer, long offset, ChangedBytes changed, Local local)
       throws TransferException, RpcException, InterruptedException {
-    int first = runs.first();
-    Store.Builder store = Store.newBuilder().setOffset(offset + first);
-    for (int run = 0; run < runs.size(); run++) {
-      store.addRuns(runs.start(run) - first).addRuns(runs.end(run) - first);
+    for (ChangedBytes stretch : changed.stretches(offset)) {
+      int step = CHUNK_BYTES;
+      if (stretch.hasGaps() && transfer.region().takesMasks()) {
+        step = MASKED_BYTES;
+      } else if (stretch.hasMoreRunsThan(LISTED_BYTES / 2)) {
+        step = LISTED_BYTES;
+      }
+      overwriteInSteps(transfer, offset, stretch, local, step);
     }
-    store(transfer, store, runs.last() - first, new Local(local.address() + first, local.key()));
+  }
+
+  private static void overwriteInSteps(
+      Transfer transfer, long offset, ChangedBytes changed, Local local, int step)
+      throws TransferException, RpcException, InterruptedException {
+    for (int at = changed.first(), end; at < changed.last(); at = changed.nextChanged(end)) {
+      end = at + Math.min(step, changed.last() - at);
+      ChangedBytes some = changed.within(at, end);
+      Store.Builder store = describe(some.from(at), transfer.region()).setOffset(offset + at);
+      int bytes = some.last() - at;
+      try {
+        store(transfer, store, bytes, new Local(local.address() + at, local.key()));
+      } catch (FsException e) {
+        if (e.errno() != Errno.EAGAIN
+            || bytes <= RemoteAppender.MAX_INLINE_BYTES
+            || store.getToken() != 0) {
+          throw e;
+        }
+        // The host has no staging memory now. Its holders may be waiting for a backup at this host.
+        overwriteInSteps(transfer, offset, some, local, RemoteAppender.MAX_INLINE_BYTES);
+      }
+    }
+  }
+
+  /** The first changed byte has position 0. */
+  private static Store.Builder describe(ChangedBytes changed, RemoteRegionState home) {
+    Store.Builder store = Store.newBuilder();
+    if (home.takesMasks()) {
+      return store
+          .addRuns(0)
+          .addRuns(changed.last())
+          .setMask(ByteString.copyFrom(changed.maskBytes()));
+    }
+    for (int start = 0, end; start < changed.last(); start = changed.nextChanged(end)) {
+      end = changed.runEnd(start);
+      store.addRuns(start).addRuns(end);
+    }
+    return store;
   }
 
   private static void store(Transfer transfer, Store.Builder store, int bytes, Local local)

@@ -9,6 +9,9 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.RequestProgress;
 import java.time.Instant;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -183,8 +186,8 @@ public final class LayoutRegion implements Region {
   }
 
   @Override
-  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
-    run(offset, runs.last(), region -> region.overwrite(offset, source, position, runs));
+  public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
+    run(offset, changed.last(), region -> region.overwrite(offset, source, position, changed));
   }
 
   @Override
@@ -320,8 +323,13 @@ public final class LayoutRegion implements Region {
   }
 
   @Override
-  public long appendRun() {
-    return follow(Region::appendRun);
+  public Changes changesSince(List<Long> version) {
+    return follow(region -> region.changesSince(version));
+  }
+
+  @Override
+  public Optional<long[]> digests(long offset, int pageBytes, BitSet pages) {
+    return follow(region -> region.digests(offset, pageBytes, pages));
   }
 
   @Override

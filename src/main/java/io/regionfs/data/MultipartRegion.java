@@ -10,7 +10,9 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -124,7 +126,7 @@ final class MultipartRegion implements Region {
       if (end <= size.bytes()) {
         List<Piece> pieces = parts.pieces(offset, end);
         reserve(pieces);
-        overwrite(pieces, offset, source, position, PageRuns.whole(length));
+        overwrite(pieces, offset, source, position, ChangedBytes.whole(length));
         done = confirmSize(size, pieces);
       } else {
         done = tryExtend(size.bytes(), offset, source, position, length);
@@ -183,14 +185,14 @@ final class MultipartRegion implements Region {
    * @param pieces each has a byte of a run
    */
   private void overwrite(
-      List<Piece> pieces, long offset, TransferBuffer source, int position, PageRuns runs) {
+      List<Piece> pieces, long offset, TransferBuffer source, int position, ChangedBytes changed) {
     parts.forEach(
         pieces,
         (part, piece) -> {
           int from = (int) (piece.offset() - offset);
-          PageRuns left = runs.within(from, from + piece.length());
+          ChangedBytes left = changed.within(from, from + piece.length());
           if (piece.part() != FIRST) {
-            int start = left.start(left.size() - 1);
+            int start = left.lastRunStart();
             part.write(offset + start, source, position + start, left.last() - start);
             left = left.within(from, start);
           }
@@ -201,21 +203,22 @@ final class MultipartRegion implements Region {
   }
 
   @Override
-  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
-    OffsetChecks.checkWrite(offset, runs.last());
+  public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
+    OffsetChecks.checkWrite(offset, changed.last());
     KnownSize size;
     List<Piece> pieces;
     do {
-      size = sizeFor(offset + runs.last());
+      size = sizeFor(offset + changed.last());
       pieces = new ArrayList<>();
-      long end = Math.min(size.bytes(), offset + runs.last());
-      for (Piece piece : parts.pieces(offset + runs.first(), end)) {
-        PageRuns some = runs.within((int) (piece.offset() - offset), (int) (piece.end() - offset));
+      long end = Math.min(size.bytes(), offset + changed.last());
+      for (Piece piece : parts.pieces(offset + changed.first(), end)) {
+        ChangedBytes some =
+            changed.within((int) (piece.offset() - offset), (int) (piece.end() - offset));
         if (!some.isEmpty()) {
           pieces.add(new Piece(piece.part(), offset + some.first(), some.last() - some.first()));
         }
       }
-      overwrite(pieces, offset, source, position, runs);
+      overwrite(pieces, offset, source, position, changed);
     } while (!confirmSize(size, pieces));
   }
 
@@ -251,6 +254,16 @@ final class MultipartRegion implements Region {
   @Override
   public RegionStat stat() {
     return Parts.sum(ofAll(Region::stat));
+  }
+
+  @Override
+  public Changes changesSince(List<Long> version) {
+    return parts.changesSince(version);
+  }
+
+  @Override
+  public Optional<long[]> digests(long offset, int pageBytes, BitSet pages) {
+    return parts.digests(offset, pageBytes, pages);
   }
 
   /** Also frees what failed changes have left. The modification time stays. */

@@ -1,9 +1,8 @@
 package io.regionfs.data;
 
 /**
- * The parts of some pages that are to be written. They are runs of bytes in ascending order, with
- * gaps between them, and their positions count from the beginning of the pages. For one thread,
- * which reuses the object.
+ * The bytes of an {@link Extension}: runs in ascending order, with gaps between them. For one
+ * thread.
  */
 public final class PageRuns {
   private final int[] starts;
@@ -16,17 +15,6 @@ public final class PageRuns {
   public PageRuns(int capacity) {
     starts = new int[capacity];
     ends = new int[capacity];
-  }
-
-  /** One run, from the beginning. */
-  static PageRuns whole(int length) {
-    PageRuns whole = new PageRuns(1);
-    whole.add(0, length);
-    return whole;
-  }
-
-  public void clear() {
-    size = 0;
   }
 
   /** Adds bytes after all that were added before. */
@@ -48,39 +36,12 @@ public final class PageRuns {
     return size == 0;
   }
 
-  /** How many more runs can be added. */
-  public int room() {
-    return starts.length - size;
-  }
-
   public int start(int run) {
     return starts[run];
   }
 
   public int end(int run) {
     return ends[run];
-  }
-
-  /** The same runs, with positions that count from {@code origin}. */
-  public PageRuns from(int origin) {
-    PageRuns moved = new PageRuns(size);
-    for (int i = 0; i < size; i++) {
-      moved.add(starts[i] - origin, ends[i] - origin);
-    }
-    return moved;
-  }
-
-  /** What the runs have of a range. The positions stay the same. */
-  PageRuns within(int from, int to) {
-    PageRuns some = new PageRuns(size);
-    for (int i = 0; i < size; i++) {
-      int start = Math.max(from, starts[i]);
-      int end = Math.min(to, ends[i]);
-      if (start < end) {
-        some.add(start, end);
-      }
-    }
-    return some;
   }
 
   /** The length of all runs together. */
@@ -90,11 +51,6 @@ public final class PageRuns {
       bytes += ends[i] - starts[i];
     }
     return bytes;
-  }
-
-  /** Where the first run begins. There must be one. */
-  public int first() {
-    return starts[0];
   }
 
   /** Where the last run ends. There must be one. */

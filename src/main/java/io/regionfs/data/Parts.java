@@ -4,9 +4,11 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.RegionStat;
 import io.regionfs.threads.Environment;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -109,5 +111,39 @@ record Parts(Environment environment, Layout layout, List<Region> regions) {
   /** The size of the first part, the memory of all, and the latest times. */
   static RegionStat sum(List<RegionStat> parts) {
     return parts.stream().reduce(RegionStat::withOtherPart).orElseThrow();
+  }
+
+  /** As {@link Region#changesSince}. */
+  Changes changesSince(List<Long> version) {
+    List<Changes> all = new ArrayList<>();
+    for (int part = 0; part < count(); part++) {
+      List<Long> own = version.size() == count() ? List.of(version.get(part)) : List.of();
+      all.add(ask(part, region -> region.changesSince(own)));
+    }
+    return Changes.sum(all);
+  }
+
+  /**
+   * As {@link Region#digests}, with one call for each part. A large page that lies in two parts
+   * gets none.
+   */
+  Optional<long[]> digests(long offset, int pageBytes, BitSet pages) {
+    Map<Integer, BitSet> byPart = new LinkedHashMap<>();
+    for (int page = pages.nextSetBit(0); page >= 0; page = pages.nextSetBit(page + 1)) {
+      long start = offset + (long) page * pageBytes;
+      if (start + pageBytes <= layout.runEnd(start)) {
+        byPart.computeIfAbsent(layout.partAt(start), part -> new BitSet()).set(page);
+      }
+    }
+    long[] digests = new long[pages.length()];
+    for (Map.Entry<Integer, BitSet> own : byPart.entrySet()) {
+      Optional<long[]> found =
+          ask(own.getKey(), region -> region.digests(offset, pageBytes, own.getValue()));
+      if (found.isEmpty()) {
+        return found;
+      }
+      own.getValue().stream().forEach(page -> digests[page] = found.get()[page]);
+    }
+    return Optional.of(digests);
   }
 }

@@ -24,7 +24,7 @@ record PiecewiseMemory(LayoutRegion file) {
     if (batch.isAtomic(operation)) {
       batch.old(operation, changeWord(region, batch, operation));
     } else if (batch.changes(operation)) {
-      region.overwrite(offset, bytes, 0, PageRuns.whole(length));
+      region.overwrite(offset, bytes, 0, ChangedBytes.whole(length));
       RemoteMemory.requireWithin(end, region.sizeFor(end).bytes()); // it may have shrunk
     } else {
       region.read(

@@ -35,7 +35,7 @@ public abstract class ReadOnlyRegion implements Region {
   }
 
   @Override
-  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
+  public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
     throw sealed();
   }
 

@@ -5,6 +5,9 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.RegionStat;
 import java.time.Instant;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Optional;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -41,14 +44,14 @@ public interface Region extends AutoCloseable {
   void write(long offset, TransferBuffer source, int position, int length);
 
   /**
-   * Writes parts of pages. Nothing between the runs changes, nothing is written beyond the end of
-   * the file, and the size stays the same. mtime and ctime become the current time.
+   * Writes parts of pages. No other byte changes, nothing is written beyond the end of the file,
+   * and the size stays the same. mtime and ctime become the current time.
    *
    * @param offset where in the file the pages begin
    * @param position where in the buffer the pages begin
-   * @param runs at least one
+   * @param changed not empty
    */
-  void overwrite(long offset, TransferBuffer source, int position, PageRuns runs);
+  void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed);
 
   /**
    * Writes at the end of the file and returns the offset. Appends of all hosts take turns, and a
@@ -224,15 +227,23 @@ public interface Region extends AutoCloseable {
 
   RegionStat stat();
 
-  /** In place of an {@link #appendRun}. */
-  long NO_RUN = 0;
+  /**
+   * May call the home. Only changes that have set the times count.
+   *
+   * @param version of an earlier result, or empty
+   */
+  default Changes changesSince(List<Long> version) {
+    return Changes.UNKNOWN;
+  }
 
   /**
-   * A number that stays the same only while nothing but appends changes the times of the region.
-   * {@link #NO_RUN} if that cannot be known. May call the home.
+   * Has the home make a {@link PageDigest} of some pages, so that they need not cross the network.
+   *
+   * @param pages their numbers, counted from the offset, within {@link PageDigest#WINDOW_BYTES}
+   * @return the digests by these numbers; empty if the home makes none
    */
-  default long appendRun() {
-    return NO_RUN;
+  default Optional<long[]> digests(long offset, int pageBytes, BitSet pages) {
+    return Optional.empty();
   }
 
   /**

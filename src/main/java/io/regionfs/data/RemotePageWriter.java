@@ -1,13 +1,19 @@
 package io.regionfs.data;
 
 import io.regionfs.data.Transfer.Local;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.TransferException;
+import java.util.ArrayList;
+import java.util.List;
 
 /**
  * Writes the bytes that programs have changed in mapped pages, in as few batches as possible. It
  * writes only within the size and does not change the size. If the region shrinks meanwhile, it
  * repeats the write for the part that is left.
+ *
+ * <p>Each run is a one-sided write, unless the runs outnumber their pages. Such <em>scattered</em>
+ * bytes go to the home as whole pages with a mask.
  */
 final class RemotePageWriter {
   private final RemoteWriter writer;
@@ -16,22 +22,36 @@ final class RemotePageWriter {
     this.writer = writer;
   }
 
+  /** Whether the home has to apply a mask to some of these pages. */
+  static boolean needsMask(RemoteRegionState region, long offset, ChangedBytes changed) {
+    return changed.hasGaps()
+        && changed.stretches(offset).stream().anyMatch(one -> isScattered(region, offset, one));
+  }
+
+  private static boolean isScattered(RemoteRegionState region, long offset, ChangedBytes stretch) {
+    long pages =
+        (offset + stretch.last() - 1) / KernelPage.BYTES
+            - (offset + stretch.first()) / KernelPage.BYTES
+            + 1;
+    return region.takesMasks() && stretch.hasMoreRunsThan(pages);
+  }
+
   /**
    * One attempt.
    *
    * @param offset where in the region the pages begin
    * @param local where in memory they begin
    */
-  void overwrite(Transfer transfer, long offset, PageRuns runs, Local local)
+  void overwrite(Transfer transfer, long offset, ChangedBytes changed, Local local)
       throws TransferException, RpcException, InterruptedException {
     long word = transfer.region().sizeWord();
     boolean done = false;
     while (!done) {
-      long end = offset + runs.last();
+      long end = offset + changed.last();
       if (word == RemoteRegionState.UNKNOWN || end > Slot.sizeOf(word)) {
         word = transfer.refreshTo(end);
       }
-      long seen = overwrite(transfer, word, offset, runs, local);
+      long seen = overwrite(transfer, word, offset, changed, local);
       done = Slot.epochOf(seen) == Slot.epochOf(word);
       word = seen;
     }
@@ -41,35 +61,54 @@ final class RemotePageWriter {
    * Returns the size word found last. If its epoch is not that of {@code word}, the write must be
    * repeated.
    */
-  private long overwrite(Transfer transfer, long word, long offset, PageRuns runs, Local local)
+  private long overwrite(
+      Transfer transfer, long word, long offset, ChangedBytes changed, Local local)
       throws TransferException, RpcException, InterruptedException {
-    long end = Math.min(offset + runs.last(), Slot.sizeOf(word));
-    long from = offset + runs.first();
+    long end = Math.min(offset + changed.last(), Slot.sizeOf(word));
+    long from = offset + changed.first();
     if (from >= end) {
       return word;
     }
-    if (transfer.region().isWrittenByHome()) {
-      ForwardedWriter.overwrite(transfer, offset, runs, local);
+    List<ChangedBytes> stretches = changed.stretches(offset);
+    if (transfer.region().isWrittenByHome()
+        || (stretches.size() == 1 && isScattered(transfer.region(), offset, changed))) {
+      ForwardedWriter.overwrite(transfer, offset, changed, local);
       return word;
     }
     ExposureMap map = writer.writable(transfer, from, end, end);
     if (map == null) {
       return transfer.region().isWrittenByHome()
-          ? overwrite(transfer, word, offset, runs, local)
+          ? overwrite(transfer, word, offset, changed, local)
           : writer.otherWord(transfer, word);
     }
     transfer.clear();
-    for (int run = 0; run < runs.size(); run++) {
-      long start = offset + runs.start(run);
-      long stop = Math.min(end, offset + runs.end(run));
-      if (start < stop) {
-        Local bytes = new Local(local.address() + runs.start(run), local.key());
-        transfer.store(map, start, stop, bytes);
+    List<ChangedBytes> scattered = new ArrayList<>();
+    for (ChangedBytes stretch : stretches) {
+      if (isScattered(transfer.region(), offset, stretch)) {
+        scattered.add(stretch);
+      } else {
+        addRuns(transfer, map, offset, stretch.within(0, (int) (end - offset)), local);
       }
     }
     writer.stamp(transfer);
     transfer.readSlot();
     transfer.execute(end - from);
-    return transfer.slotRead();
+    long seen = transfer.slotRead();
+    for (ChangedBytes stretch : scattered) {
+      ForwardedWriter.overwrite(transfer, offset, stretch, local);
+    }
+    return seen;
+  }
+
+  private static void addRuns(
+      Transfer transfer, ExposureMap map, long offset, ChangedBytes changed, Local local)
+      throws TransferException, InterruptedException {
+    for (int start = changed.first(), end;
+        start < changed.last();
+        start = changed.nextChanged(end)) {
+      end = changed.runEnd(start);
+      transfer.store(
+          map, offset + start, offset + end, new Local(local.address() + start, local.key()));
+    }
   }
 }

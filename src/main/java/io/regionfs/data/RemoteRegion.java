@@ -28,6 +28,9 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.TransferException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
@@ -147,7 +150,10 @@ final class RemoteRegion implements Region {
           target
               .call()
               .setAttach(
-                  Attach.newBuilder().setMayBeNew(mayBeNew).setHasAtomics(homes.hasAtomics()))
+                  Attach.newBuilder()
+                      .setMayBeNew(mayBeNew)
+                      .setHasAtomics(homes.hasAtomics())
+                      .setStampsWrites(true))
               .build();
       long askedAt = homes.environment().nanos();
       RemoteRegionState made =
@@ -276,15 +282,21 @@ final class RemoteRegion implements Region {
   }
 
   @Override
-  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
-    OffsetChecks.checkWrite(offset, runs.last());
-    Local local = local(source, position, runs.last());
-    if (tryWriteByLease(offset, 0, place -> place.overwrite(offset, source, position, runs))) {
+  public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
+    OffsetChecks.checkWrite(offset, changed.last());
+    Local local = local(source, position, changed.last());
+    RemoteRegionState known = state;
+    // The primary passes a mask on to the backups, so it needs no lease.
+    if (known != null
+        && known.isWrittenByHome()
+        && !RemotePageWriter.needsMask(known, offset, changed)
+        && tryWriteByLease(
+            offset, 0, place -> place.overwrite(offset, source, position, changed))) {
       return;
     }
     untilDone(
         transfer -> {
-          overwriter.overwrite(transfer, offset, runs, local);
+          overwriter.overwrite(transfer, offset, changed, local);
           return true;
         });
   }
@@ -369,8 +381,13 @@ final class RemoteRegion implements Region {
   }
 
   @Override
-  public long appendRun() {
-    return untilAnswered(HomeCall.newBuilder().setStat(Ping.getDefaultInstance())).getAppendRun();
+  public Changes changesSince(List<Long> version) {
+    return RemoteChanges.since(this, Changes.numberOf(version));
+  }
+
+  @Override
+  public Optional<long[]> digests(long offset, int pageBytes, BitSet pages) {
+    return RemoteChanges.digests(this, offset, pageBytes, pages);
   }
 
   @Override

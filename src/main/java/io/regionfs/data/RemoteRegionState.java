@@ -28,6 +28,7 @@ final class RemoteRegionState {
   private final int slotKey;
   private final boolean sizeSwappedByCall;
   private final long region;
+  private final boolean takesMasks;
   private volatile ExposureMap exposures = ExposureMap.EMPTY;
 
   /** The {@link KnownRound} of the exposures. It is written after them. */
@@ -36,6 +37,7 @@ final class RemoteRegionState {
   private volatile long sizeWord = UNKNOWN;
   private volatile long mtimeNanos;
   private volatile long ctimeNanos;
+  private volatile long stampedNanos;
   private volatile boolean writtenByHome;
 
   /** The host was the home after this {@code Environment.nanos}. */
@@ -47,6 +49,7 @@ final class RemoteRegionState {
     this.slotAddress = attached.getSlotAddress();
     this.slotKey = attached.getSlotKey();
     this.region = attached.getRegion();
+    this.takesMasks = attached.getTakesMasks();
     this.sizeSwappedByCall = attached.getSizeSwap() != SizeSwap.SIZE_SWAP_ONE_SIDED;
   }
 
@@ -164,5 +167,19 @@ final class RemoteRegionState {
   void times(long mtime, long ctime) {
     mtimeNanos = mtime;
     ctimeNanos = ctime;
+  }
+
+  /** The time that this host has last written into the slot. */
+  long stampedNanos() {
+    return stampedNanos;
+  }
+
+  void onStamping(long nanos) {
+    stampedNanos = nanos;
+  }
+
+  /** Whether the home applies masks, which one of 0.7.0 does not. */
+  boolean takesMasks() {
+    return takesMasks;
   }
 }

@@ -200,7 +200,7 @@ final class RemoteWriter {
     transfer.execute(length);
     long seen = transfer.slotRead();
     long now = Slot.nanos(environment.timeOfDay());
-    boolean timesAreOff = time == 0 && isOff(transfer.slot(Slot.MTIME), now);
+    boolean timesAreOff = time == 0 && needsStamp(transfer.region(), now);
     long found = seen;
     if (swaps) {
       found = grow(transfer, word, end);
@@ -260,7 +260,7 @@ final class RemoteWriter {
     long now = Slot.nanos(environment.timeOfDay());
     long time = Slot.after(Math.max(region.ctimeNanos(), floor.get()), now);
     // If the clock is behind the last change, the difference does not tell how old mtime is.
-    return time != now || isOff(region.mtimeNanos(), now) ? time : 0;
+    return time != now || needsStamp(region, now) ? time : 0;
   }
 
   /**
@@ -399,6 +399,11 @@ final class RemoteWriter {
     long before = offset == sequentialEnd ? sequentialBytes : 0;
     sequentialEnd = offset + length;
     sequentialBytes = before + length;
+  }
+
+  /** A time that the home has set does not do: only a foreign one tells it of one-sided writes. */
+  private static boolean needsStamp(RemoteRegionState region, long now) {
+    return isOff(region.mtimeNanos(), now) || isOff(region.stampedNanos(), now);
   }
 
   private static boolean isOff(long mtimeNanos, long nowNanos) {

@@ -122,6 +122,7 @@ final class Transfer implements AutoCloseable {
 
   /** Adds a write of mtime and ctime to the batch. */
   void writeTimes(long nanos) {
+    region.onStamping(nanos);
     Memory.putLong(scratch + TIMES, nanos);
     Memory.putLong(scratch + TIMES + Long.BYTES, nanos);
     batch.write(

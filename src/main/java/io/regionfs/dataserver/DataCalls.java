@@ -1,21 +1,26 @@
 package io.regionfs.dataserver;
 
 import io.regionfs.data.AppendQuery;
+import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.Extension;
 import io.regionfs.data.OffsetChecks;
+import io.regionfs.data.PageDigest;
 import io.regionfs.data.PageRuns;
 import io.regionfs.data.Regions;
 import io.regionfs.data.WriteLeases;
 import io.regionfs.meta.Messages;
+import io.regionfs.model.Block;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.Append;
+import io.regionfs.proto.AskDigests;
 import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Exposures;
@@ -40,6 +45,7 @@ import io.regionfs.store.KeyRequest;
 import io.regionfs.store.LayoutFence;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
+import io.regionfs.store.LocalRegion;
 import io.regionfs.store.MappedChunk;
 import io.regionfs.store.MemoryBytes;
 import io.regionfs.store.MemorySource;
@@ -47,6 +53,7 @@ import io.regionfs.store.SlotTable;
 import io.regionfs.store.Staging;
 import io.regionfs.store.Wanted;
 import io.regionfs.verbs.Access;
+import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongUnaryOperator;
@@ -185,6 +192,9 @@ final class DataCalls {
         long version = call.hasLayoutVersion() ? call.getLayoutVersion() : Regions.ANY_LAYOUT;
         LentRegion region = mayBeNew ? memory.findOrMake(inode, version) : find(call);
         region.changes().requireHome(); // a process that was stopped has not marked its slots yet
+        if (!readOnly && !call.getAttach().getStampsWrites()) {
+          region.slot().onSilentWriter();
+        }
         boolean swaps = !readOnly && region.lentSlot().attach(call.getAttach().getHasAtomics());
         return HomeReplies.attached(
             region, inode, memory.slotPlace(region, access), swaps, memory.generation());
@@ -206,7 +216,7 @@ final class DataCalls {
       case STAT -> {
         return call.getMaybeUnwritten() && memory.wasNeverWritten(inode)
             ? HomeReplies.UNWRITTEN
-            : HomeReplies.stat(findAsHome(call), inode);
+            : HomeReplies.stat(findAsHome(call), inode, call.getChangesSince());
       }
       case READ_FILES -> {
         ReadFiles ask = call.getReadFiles();
@@ -299,6 +309,9 @@ final class DataCalls {
       case CHANGE_WORD -> {
         return HomeReplies.oldWord(region.changes().changeWord(call.getChangeWord()));
       }
+      case DIGESTS -> {
+        return digests(region, call.getDigests());
+      }
       case SEEK -> {
         long offset = call.getSeek().getOffset();
         OffsetChecks.checkOffset(offset);
@@ -325,7 +338,7 @@ final class DataCalls {
       }
       case STORE -> {
         requireKnownOutcome(call, region, call.getStore().getId());
-        return store(region, caller, call.getStore(), logFor(call));
+        return store(region, caller, call);
       }
       case COPY_FROM -> {
         return HomeReplies.offset(copies.copy(region, call.getCopyFrom()));
@@ -336,7 +349,20 @@ final class DataCalls {
       case COMMIT_APPEND -> commit(region, call.getCommitAppend());
       default -> throw new FsException(Errno.EOPNOTSUPP, "a call that this home does not know");
     }
-    return HomeReplies.stat(region, inode);
+    return HomeReplies.stat(region, inode, 0);
+  }
+
+  private static Reply digests(LentRegion region, AskDigests ask) {
+    BitSet pages = BitSet.valueOf(ask.getPages().asReadOnlyByteBuffer());
+    int pageBytes = ask.getPageBytes();
+    OffsetChecks.checkSize(ask.getOffset());
+    if (pageBytes < Block.BYTES
+        || pageBytes > KernelPage.MOST_BYTES
+        || pages.length() > PageDigest.WINDOW_BYTES / pageBytes) {
+      throw new FsException(Errno.EINVAL, pages.length() + " pages of " + pageBytes + " bytes");
+    }
+    return HomeReplies.digests(
+        pages, new LocalRegion(region).digests(ask.getOffset(), pageBytes, pages).orElseThrow());
   }
 
   private static long grow(LentRegion region, Grow ask, long writeLease) {
@@ -498,10 +524,11 @@ final class DataCalls {
     return (done, target, length) -> Memory.put(target, data, (int) done, (int) length);
   }
 
-  private Reply store(LentRegion region, NodeId caller, Store ask, AppendLog log) {
+  private Reply store(LentRegion region, NodeId caller, HomeCall call) {
+    Store ask = call.getStore();
     if (ask.getToken() == 0) {
       byte[] data = ask.getData().toByteArray();
-      return stored(region, caller, ask, data.length, sourceOf(data), log);
+      return stored(region, caller, call, data.length, sourceOf(data));
     }
     Staging.Stage stage = memory.staging().claim(ask.getToken());
     boolean done = false;
@@ -510,7 +537,7 @@ final class DataCalls {
         throw new FsException(Errno.EINVAL, ask.getLength() + " bytes were not staged");
       }
       MemorySource source = new MemorySource(stage.memory().address());
-      Reply reply = stored(region, caller, ask, ask.getLength(), source, log);
+      Reply reply = stored(region, caller, call, ask.getLength(), source);
       done = true;
       return reply;
     } finally {
@@ -522,20 +549,17 @@ final class DataCalls {
     }
   }
 
-  private static Reply stored(
-      LentRegion region,
-      NodeId caller,
-      Store ask,
-      long length,
-      MemoryBytes.Source source,
-      AppendLog log) {
+  private Reply stored(
+      LentRegion region, NodeId caller, HomeCall call, long length, MemoryBytes.Source source) {
+    Store ask = call.getStore();
+    AppendLog log = logFor(call);
     long offset = ask.getOffset();
     if (ask.getEnd() != 0) {
       offset = extend(region, caller, ask, length, source, log);
     } else if (ask.getAppend()) {
       offset = append(region, caller, length, source, ask.getId(), log);
     } else if (ask.getRunsCount() > 0) {
-      overwrite(region, ask, length, source);
+      overwrite(region, call, length, source);
     } else {
       OffsetChecks.checkWrite(offset, length);
       if (length > 0) {
@@ -546,16 +570,38 @@ final class DataCalls {
   }
 
   private static void overwrite(
-      LentRegion region, Store ask, long length, MemoryBytes.Source source) {
-    PageRuns runs = runs(ask, length);
+      LentRegion region, HomeCall call, long length, MemoryBytes.Source source) {
+    if (call.getWriteLease() != 0) { // the primary would wait for the end of this very write
+      throw new FsException(Errno.ESTALE, "a write under a lease has to be one-sided");
+    }
+    Store ask = call.getStore();
+    ChangedBytes changed = changedBytes(ask, length);
     long unused =
-        withCopy(
+        withAddress(
             length,
             source,
-            copy -> {
-              region.changes().overwrite(ask.getOffset(), runs, copy);
+            address -> {
+              if (call.getCopy() == 0) {
+                region.changes().overwrite(ask.getOffset(), changed, address);
+              } else {
+                region
+                    .overwrites()
+                    .overwriteCopy(call.getCopy(), ask.getOffset(), changed, address);
+              }
               return 0;
             });
+  }
+
+  private static ChangedBytes changedBytes(Store ask, long length) {
+    PageRuns runs = runs(ask, length);
+    BitSet changed = BitSet.valueOf(ask.getMask().asReadOnlyByteBuffer());
+    for (int run = 0; ask.getMask().isEmpty() && run < runs.size(); run++) {
+      changed.set(runs.start(run), runs.end(run));
+    }
+    if (changed.isEmpty() || changed.length() > length) {
+      throw new FsException(Errno.EINVAL, "no changed bytes, or some that are not in the data");
+    }
+    return ChangedBytes.of(changed);
   }
 
   private static long extend(
@@ -578,7 +624,7 @@ final class DataCalls {
           region,
           ask.getId(),
           ask.getEnd(),
-          () -> withCopy(length, source, copy -> region.changes().extend(extension, copy)));
+          () -> withAddress(length, source, copy -> region.changes().extend(extension, copy)));
     } finally {
       region.appendTurn().leave();
     }
@@ -600,7 +646,10 @@ final class DataCalls {
   }
 
   /** Passes on the address of the bytes. */
-  private static long withCopy(long length, MemoryBytes.Source source, LongUnaryOperator use) {
+  private static long withAddress(long length, MemoryBytes.Source source, LongUnaryOperator use) {
+    if (source.addressOrZero() != 0) {
+      return use.applyAsLong(source.addressOrZero());
+    }
     long copy = Memory.allocate(Math.max(1, length));
     try {
       source.copy(0, copy, length);

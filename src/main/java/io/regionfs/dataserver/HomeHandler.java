@@ -354,7 +354,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   /** Whether a host that may not change anything may make this call. */
   private static boolean isReading(HomeCall call) {
     return switch (call.getCallCase()) {
-      case ATTACH, STAT, SEEK, DESCRIBE, FIND_MISSING, EQUAL_BACKUPS, RETURN_LOAN -> true;
+      case ATTACH, STAT, SEEK, DIGESTS, DESCRIBE, FIND_MISSING, EQUAL_BACKUPS, RETURN_LOAN -> true;
       case READ_FILES -> call.getReadFiles().getJoin().getNumber() == 0;
       case CACHE -> CacheCalls.isReading(call.getCache());
       case EXPOSE -> !call.getExpose().getWrite();

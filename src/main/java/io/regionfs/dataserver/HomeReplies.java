@@ -1,6 +1,7 @@
 package io.regionfs.dataserver;
 
 import com.google.errorprone.annotations.CheckReturnValue;
+import io.regionfs.data.Changes;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -10,6 +11,7 @@ import io.regionfs.proto.AllowancesChecked;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.Attached;
 import io.regionfs.proto.CacheReply;
+import io.regionfs.proto.ChangedRanges;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.Exposures;
@@ -34,6 +36,7 @@ import io.regionfs.store.ExposedRange;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.SlotTable;
 import io.regionfs.store.Staging;
+import java.util.BitSet;
 import java.util.List;
 
 /** The answers of a home as messages. */
@@ -68,6 +71,7 @@ final class HomeReplies {
             .setSlotKey(slot.key())
             .setGeneration(generation)
             .setRegion(region.id())
+            .setTakesMasks(true)
             .setStat(Messages.settle(inode, region.stat()))
             .setSizeSwap(swaps ? SizeSwap.SIZE_SWAP_ONE_SIDED : SizeSwap.SIZE_SWAP_BY_CALL)
             .build();
@@ -98,11 +102,22 @@ final class HomeReplies {
             .setExposures(Exposures.newBuilder().setWrittenByHome(true).setRegion(region.id())));
   }
 
-  static Reply stat(LentRegion region, InodeId inode) {
+  static Reply stat(LentRegion region, InodeId inode, long changesSince) {
     boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
     HomeReply.Builder stat = HomeReply.newBuilder().setStat(Messages.settle(inode, region.stat()));
-    stat.setAppendRun(region.appendRun());
+    Changes changes = region.changesSince(changesSince);
+    changes.version().forEach(stat::setVersion);
+    if (changes.ranges() != null) {
+      ChangedRanges.Builder changed = stat.getChangedBuilder();
+      changes.ranges().forEach(range -> changed.addBounds(range.from()).addBounds(range.to()));
+    }
     return reply(stat.setDirect(direct).setStatSizeWord(region.slot().sizeWord().get()));
+  }
+
+  static Reply digests(BitSet pages, long[] digests) {
+    HomeReply.Builder home = HomeReply.newBuilder();
+    pages.stream().forEach(page -> home.addDigests(digests[page]));
+    return reply(home);
   }
 
   static Reply cache(CacheReply answer) {

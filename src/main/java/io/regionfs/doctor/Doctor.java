@@ -1,6 +1,7 @@
 package io.regionfs.doctor;
 
 import io.regionfs.posix.Architecture;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.verbs.device.RdmaDevices;
 import io.regionfs.verbs.disni.FabricSelection;
 import java.net.SocketException;
@@ -38,7 +39,8 @@ public final class Doctor {
   private static Finding processor() {
     String refusal = Architecture.refusal();
     if (refusal.isEmpty()) {
-      return Finding.ok("processor", Architecture.name() + ", pages of 4 KiB");
+      return Finding.ok(
+          "processor", Architecture.name() + ", pages of " + (KernelPage.BYTES >> 10) + " KiB");
     }
     int cure = refusal.indexOf(": ");
     return Finding.fail("processor", refusal.substring(0, cure), refusal.substring(cure + 2));

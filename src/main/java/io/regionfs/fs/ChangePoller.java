@@ -1,9 +1,13 @@
 package io.regionfs.fs;
 
+import io.regionfs.data.Changes;
+import io.regionfs.data.Changes.Range;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
-import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.pages.InodePages;
+import io.regionfs.fs.pages.InodePages.Doubt;
+import io.regionfs.fs.pages.InodePages.Update;
+import io.regionfs.fs.pages.OutdatedPages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -11,9 +15,15 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,7 +33,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>While the kernel keeps pages of a file without a lease, a thread reads the file's size and
  * times at {@linkplain PagePauses intervals}, one-sided. If they have changed, the kernel drops the
- * outdated pages: after mere appends, only the last one.
+ * {@link OutdatedPages}. These are looked for in the ranges that the home has written, or
+ * everywhere after a change that the home does not know.
  *
  * <p>Size and times do not show stores by passthrough at the home. With {@link Coherence#NOTIFY},
  * such a file counts as changed at every poll. Thread-safe, without locks.
@@ -37,7 +48,12 @@ final class ChangePoller implements AutoCloseable {
   /** About what it costs a program to fetch dropped pages again. */
   private static final long FAULT_NANOS_PER_BYTE = 1;
 
-  private static final int COMPARED_BYTES = 256 << 10;
+  /** By then the one-sided writes have ended that share the times of an earlier one. */
+  private static final long DOUBT_NANOS = PagePauses.SHORTEST.toNanos() / 2;
+
+  /** Fewer pages are read again sooner than they are compared. */
+  private static final long MANY_BYTES = 1 << 20;
+
   private static final int THREADS = 16;
 
   private final Environment environment;
@@ -52,12 +68,6 @@ final class ChangePoller implements AutoCloseable {
   /** Used by one task at a time, except for {@link #recalled}. */
   private static final class Watched {
     final InodePages pages;
-
-    /**
-     * Whether the next poll looks for outdated pages in any case. A write just after another one
-     * may not show in the times, and a READ in progress may bring old bytes.
-     */
-    boolean unsure;
 
     /** Whether a lease has ended since the poll began. */
     volatile boolean recalled;
@@ -117,15 +127,22 @@ final class ChangePoller implements AutoCloseable {
     return watched.containsKey(pages);
   }
 
-  /** See {@link FileSystem#isOnlyAppendedTo}. */
-  boolean isOnlyAppendedTo(InodePages pages) {
-    InodePages.Update last = pages.lastUpdate();
-    if (last == null || !last.settled() || !pages.mayBeKept() || !isWatching(pages)) {
-      return false;
+  /** See {@link FileSystem#followsManyPages}. */
+  boolean followsMany(InodePages pages) {
+    return coherence == Coherence.OPEN && pages.mayBeKept() && pages.keptBytes() >= MANY_BYTES;
+  }
+
+  /** See {@link FileSystem#tryDropOutdatedPages}. */
+  boolean tryUpdateNow(InodePages pages) {
+    boolean watching = pages.mayBeKept() && isWatching(pages);
+    boolean followed =
+        pages.lastUpdate() == null
+            ? watching && followsMany(pages)
+            : watching || followsMany(pages);
+    if (followed) {
+      long unused = update(pages, false);
     }
-    try (var hold = inodes.pin(pages.inode())) {
-      return hold != null && hold.inode().region().appendRun() == last.run();
-    }
+    return followed;
   }
 
   /** Memory that a program lends also changes under a lease. */
@@ -145,8 +162,8 @@ final class ChangePoller implements AutoCloseable {
       one.recalled = false;
       boolean last = !mayChange(inode);
       boolean needed = one.pages.mayBeKept() && !isCurrent.test(inode);
-      long workNanos = needed ? update(one) : 0;
-      if ((!needed || (last && !one.unsure)) && tryEnd(one)) {
+      long workNanos = needed ? update(one.pages, true) : 0;
+      if ((!needed || (last && doubtsOf(one.pages.lastUpdate()).isEmpty())) && tryEnd(one)) {
         return;
       }
       pause =
@@ -170,50 +187,67 @@ final class ChangePoller implements AutoCloseable {
     return ended;
   }
 
-  /** Returns what the update costs, in nanoseconds. */
-  private long update(Watched one) {
-    try (var hold = inodes.pin(one.pages.inode())) {
+  private static List<Doubt> doubtsOf(@Nullable Update update) {
+    return update == null ? List.of() : update.doubts();
+  }
+
+  /**
+   * Returns what the update costs, in nanoseconds. If two run at once, either result is true.
+   *
+   * @param polls false: only a change of the size or the times counts
+   */
+  private long update(InodePages pages, boolean polls) {
+    try (var hold = inodes.pin(pages.inode())) {
       if (hold == null) {
         // The pages came without the region, as those of a small file do.
-        one.pages.drop(0, Long.MAX_VALUE);
+        pages.drop(0, Long.MAX_VALUE);
         return 0;
       }
       Region region = hold.inode().region();
+      Update last = pages.lastUpdate();
       RegionStat now = region.stat();
-      InodePages.Update last = one.pages.lastUpdate();
       boolean changed =
           last == null
               || !now.equals(last.file())
-              || (coherence == Coherence.NOTIFY && region.isPassedThroughAtHome());
-      if (!changed && !one.unsure) {
+              || (polls && coherence == Coherence.NOTIFY && region.isPassedThroughAtHome());
+      List<Doubt> doubts = new ArrayList<>();
+      Set<Range> ranges = new LinkedHashSet<>();
+      for (Doubt doubt : doubtsOf(last)) {
+        boolean unused =
+            environment.nanos() - doubt.noticedNanos() < DOUBT_NANOS
+                ? doubts.add(doubt)
+                : ranges.add(doubt.range());
+      }
+      if (!changed && (!polls || ranges.isEmpty())) {
         return 0;
       }
-      boolean reading = one.pages.isBeingFilled() && one.pages.hasAllTwins();
-      long run = region.appendRun();
-      boolean sameRun = last != null && run == last.run() && run != Region.NO_RUN;
-      if (last != null && sameRun && last.settled()) {
-        one.pages.drop(last.file().size(), Long.MAX_VALUE);
-        one.pages.onUpdated(new InodePages.Update(now, run, true));
-        one.unsure = changed;
-        return 0;
+      List<Long> version = last == null ? List.of() : last.version();
+      if (changed) {
+        Changes changes = region.changesSince(version);
+        version = changes.version();
+        for (Range range : Objects.requireNonNullElse(changes.ranges(), List.of(Range.ALL))) {
+          ranges.add(range);
+          doubts.add(new Doubt(range, environment.nanos()));
+        }
       }
-      long workNanos = dropOutdated(one.pages, region);
-      one.pages.onUpdated(new InodePages.Update(now, run, sameRun && !reading));
-      one.unsure = changed || reading;
+      if (last != null && last.file().size() != now.size()) {
+        pages.drop(Math.min(last.file().size(), now.size()), Long.MAX_VALUE);
+      }
+      long workNanos = dropOutdated(pages, region, ranges);
+      pages.onUpdated(new Update(now, version, doubts));
       return workNanos;
     }
   }
 
-  private long dropOutdated(InodePages pages, Region region) {
-    long start = environment.nanos();
-    long droppedBytes;
-    if (pages.hasAllTwins() && coherence != Coherence.NOTIFY) {
-      try (TransferBuffer buffer = regions.newBuffer(COMPARED_BYTES)) {
-        droppedBytes = pages.dropChanged(region, buffer);
-      }
-    } else {
-      droppedBytes = pages.keptBytes();
+  private long dropOutdated(InodePages pages, Region region, Set<Range> ranges) {
+    if (coherence == Coherence.NOTIFY && !ranges.isEmpty()) {
       pages.drop(0, Long.MAX_VALUE);
+      return 0;
+    }
+    long start = environment.nanos();
+    long droppedBytes = 0;
+    for (Range range : ranges.contains(Range.ALL) ? Set.of(Range.ALL) : ranges) {
+      droppedBytes += OutdatedPages.drop(pages, range, region, regions);
     }
     return environment.nanos() - start + droppedBytes * FAULT_NANOS_PER_BYTE;
   }

@@ -214,8 +214,19 @@ public interface FileSystem {
   /** The kernel may zero these bytes in its pages, and drops those later. Does not wait. */
   default void onPagesMayBeZeroed(InodeId inode, long from, long to) {}
 
-  /** Whether it is known that only appends have changed the file since its pages were read. */
-  default boolean isOnlyAppendedTo(InodeId inode) {
+  /** The kernel is about to drop all pages of the file. Does not wait. */
+  default void onDroppingAllPages(InodeId inode) {}
+
+  /** Whether the kernel has many pages of the file, and drops each soon after it is outdated. */
+  default boolean followsManyPages(InodeId inode) {
+    return false;
+  }
+
+  /**
+   * Has the kernel drop the pages that are older than the file's times, and keep the others. Waits
+   * as {@link ForgetListener#dropPages} does. Returns false if the kernel had better drop all.
+   */
+  default boolean tryDropOutdatedPages(InodeId inode) {
     return false;
   }
 

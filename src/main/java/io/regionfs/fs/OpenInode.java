@@ -603,6 +603,7 @@ final class OpenInode {
   private void endIfLast() {
     if (opens == 0) {
       atService.endLeased();
+      pages.forgetDigests();
       boolean written = metadata.leasedNanos(id) == 0;
       if (written) {
         accessTime.changed();

@@ -360,9 +360,23 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @Override
-  public boolean isOnlyAppendedTo(InodeId inode) {
+  public void onDroppingAllPages(InodeId inode) {
     InodePages pages = inodes.pages(inode);
-    return pages != null && poller.isOnlyAppendedTo(pages);
+    if (pages != null) {
+      pages.forgetDigests();
+    }
+  }
+
+  @Override
+  public boolean followsManyPages(InodeId inode) {
+    InodePages pages = inodes.pages(inode);
+    return pages != null && poller.followsMany(pages);
+  }
+
+  @Override
+  public boolean tryDropOutdatedPages(InodeId inode) {
+    InodePages pages = inodes.pages(inode);
+    return pages != null && poller.tryUpdateNow(pages);
   }
 
   /** What keeps the twins of mapped pages. */

@@ -1,5 +1,14 @@
 package io.regionfs.posix;
 
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Locale;
+
 /**
  * Looks through the shared mappings of another process.
  *
@@ -31,6 +40,27 @@ public final class SharedMappings {
   public static boolean mayInclude(int thread, int major, int minor, long inode) {
     return !HostFeatures.ofThisProcess().has(HostFeature.MAPS_QUERY)
         || Inspections.BRIEF.of(thread, () -> search(thread, major, minor, inode), true);
+  }
+
+  /**
+   * Whether the process has a mapping of the file, which may also be private, or hides its
+   * mappings. This works on all kernels, but reads the whole list. Source: proc_pid_maps(5).
+   */
+  public static boolean isListedOrHidden(int thread, int major, int minor, long inode) {
+    String file = String.format(Locale.ROOT, " %02x:%02x %d ", major, minor, inode);
+    return Inspections.BRIEF.of(thread, () -> hasLineWith(thread, file), false);
+  }
+
+  private static boolean hasLineWith(int thread, String text) {
+    try (BufferedReader maps =
+        Files.newBufferedReader(
+            Path.of("/proc/" + thread + "/maps"), StandardCharsets.ISO_8859_1)) {
+      return maps.lines().anyMatch(line -> line.contains(text));
+    } catch (AccessDeniedException e) {
+      return true;
+    } catch (IOException | UncheckedIOException e) {
+      return false; // the thread has ended
+    }
   }
 
   private static boolean search(int thread, int major, int minor, long inode) {

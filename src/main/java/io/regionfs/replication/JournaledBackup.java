@@ -1,8 +1,8 @@
 package io.regionfs.replication;
 
 import com.google.protobuf.UnsafeByteOperations;
+import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.Extension;
-import io.regionfs.data.PageRuns;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
@@ -146,8 +146,8 @@ final class JournaledBackup implements Region {
   }
 
   @Override
-  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
-    direct().overwrite(offset, source, position, runs);
+  public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
+    direct().overwrite(offset, source, position, changed);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.regionfs.replication;
 
+import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.Extension;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.PageRuns;
@@ -615,24 +616,24 @@ public final class PrimaryReplica implements ChangeOrder {
   }
 
   @Override
-  public void overwrite(long offset, PageRuns runs, long address) {
+  public void overwrite(long offset, ChangedBytes changed, long address) {
     change(
         () -> {
-          int first = runs.first();
-          if (runs.last() - first > PIECE_BYTES) {
-            throw new IllegalArgumentException("pages of " + runs.last() + " bytes");
+          int first = changed.first();
+          if (changed.last() - first > PIECE_BYTES) {
+            throw new IllegalArgumentException("pages of " + changed.last() + " bytes");
           }
-          long end = Math.min(offset + runs.last(), region.slot().size());
+          long end = Math.min(offset + changed.last(), region.slot().size());
           if (offset + first < end) {
             region.reserve(offset + first, end - offset - first); // before any backup changes
           }
           hosts.withBuffer(
               buffer -> {
-                new MemorySource(address + first).copy(0, buffer.address(), runs.last() - first);
-                PageRuns here = runs.from(first);
+                new MemorySource(address + first).copy(0, buffer.address(), changed.last() - first);
+                ChangedBytes here = changed.from(first);
                 atBackups(backup -> backup.overwrite(offset + first, buffer, 0, here));
               });
-          region.overwrites().overwrite(offset, runs, address);
+          region.overwrites().overwrite(offset, changed, address);
         });
   }
 

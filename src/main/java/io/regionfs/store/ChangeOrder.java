@@ -1,7 +1,7 @@
 package io.regionfs.store;
 
+import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.Extension;
-import io.regionfs.data.PageRuns;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.ChangeWord;
@@ -16,7 +16,7 @@ public interface ChangeOrder {
 
   long append(long length, MemoryBytes.Source source, long id);
 
-  void overwrite(long offset, PageRuns runs, long address);
+  void overwrite(long offset, ChangedBytes changed, long address);
 
   void truncate(long size);
 

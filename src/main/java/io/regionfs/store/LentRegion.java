@@ -1,6 +1,7 @@
 package io.regionfs.store;
 
 import io.regionfs.data.BackingFile;
+import io.regionfs.data.Changes;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
@@ -128,9 +129,9 @@ public final class LentRegion {
     return lentSlot.stat();
   }
 
-  /** See {@link Region#appendRun}. The kernel does not say what it has written. */
-  public long appendRun() {
-    return slot.isDirect() ? Region.NO_RUN : id + slot.otherChanges();
+  /** See {@link Region#changesSince}. The kernel does not say what it has written. */
+  public Changes changesSince(long version) {
+    return slot.isDirect() ? Changes.UNKNOWN : slot.changesSince(id, version);
   }
 
   /** Whether {@link #stat} would wait now. */
@@ -355,7 +356,7 @@ public final class LentRegion {
         // which do not wait for an append.
         if (slot.size() == end) {
           memory.bytes().write(end, length, source);
-          slot.appended(host.environment().timeOfDay());
+          slot.appended(host.environment());
           slot.growTo(end + length);
           return end;
         }
@@ -378,7 +379,7 @@ public final class LentRegion {
       return;
     }
     memory.bytes().write(offset, length, source);
-    lentSlot.touch();
+    lentSlot.touch(offset, offset + length);
     slot.growTo(offset + length);
   }
 

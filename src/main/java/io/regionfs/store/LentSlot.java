@@ -182,6 +182,11 @@ public final class LentSlot {
     slot.modified(host.environment().timeOfDay());
   }
 
+  /** The same if only this range has changed. */
+  void touch(long from, long to) {
+    slot.written(host.environment(), from, to);
+  }
+
   /**
    * Prepares the slot for use by another host. If the atomics of the devices do not agree with
    * those of the processor, this host has to change the size word with its device too, as soon as

@@ -1,10 +1,12 @@
 package io.regionfs.store;
 
-import io.regionfs.data.PageRuns;
+import io.regionfs.data.ChangedBytes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 
 /**
- * Writes the bytes that programs of this host have changed in mapped pages. It writes only within
- * the size, and does not change the size.
+ * Writes the bytes that programs have changed in mapped pages. It writes only within the size, and
+ * does not change the size.
  */
 public final class LocalPageWriter {
   private final RegionSlot slot;
@@ -23,52 +25,57 @@ public final class LocalPageWriter {
    * @param offset where in the region the pages begin
    * @param address where in memory they begin
    */
-  public void overwrite(long offset, PageRuns runs, long address) {
-    long end = lockToOverwrite(offset + runs.first(), offset + runs.last());
+  public void overwrite(long offset, ChangedBytes changed, long address) {
+    overwriteCopy(0, offset, changed, address);
+  }
+
+  /**
+   * The same for a backup. A new number fences a former primary, so it is checked under the lock.
+   *
+   * @param number by which the caller knows the backup; 0: this is no backup
+   */
+  public void overwriteCopy(long number, long offset, ChangedBytes changed, long address) {
+    long from = offset + changed.first();
+    long end = lentSlot.withAllowance(() -> tryLockToOverwrite(from, offset + changed.last()));
     try {
-      for (int run = 0; run < runs.size(); run++) {
-        long start = offset + runs.start(run);
-        long length = Math.min(end, offset + runs.end(run)) - start;
-        if (length > 0) {
-          store(start, length, new MemorySource(address + runs.start(run)));
-        }
+      if (number != 0 && number != slot.copyNumber()) {
+        throw new FsException(Errno.EAGAIN, "the copy has just got another number");
       }
-      if (lentSlot.direct() == null) {
-        lentSlot.touch();
+      if (from < end) {
+        memory
+            .bytes()
+            .write(
+                from,
+                end - from,
+                (done, target, length) -> {
+                  int position = changed.first() + (int) done;
+                  changed.copy(position, (int) length, address + position, target);
+                });
+        lentSlot.touch(from, end);
       }
     } finally {
       lock.unlockShared();
     }
   }
 
-  private void store(long offset, long length, MemorySource source) {
-    PassthroughMode direct = lentSlot.direct();
-    if (direct != null) {
-      direct.write(offset, length, source);
-    } else {
-      memory.bytes().write(offset, length, source);
-    }
-  }
-
   /**
-   * Takes the shared lock. Unless the region is direct, the part of the range within the size then
-   * has memory. Returns where that part ends.
+   * Takes the shared lock. The part of the range within the size then has memory. Returns where
+   * that part ends.
    */
-  private long lockToOverwrite(long from, long to) {
-    return lentSlot.withAllowance(() -> tryLockToOverwrite(from, to));
-  }
-
   private long tryLockToOverwrite(long from, long to) {
     lock.sharedToWrite();
     long end = Math.min(to, size());
-    if (lentSlot.direct() != null || from >= end || memory.extents().contains(from, end)) {
+    if (from >= end || memory.extents().contains(from, end)) {
       return end;
     }
     lock.unlockShared();
     lock.exclusiveToWrite();
     try {
       end = Math.min(to, size());
-      if (lentSlot.direct() == null && from < end) {
+      PassthroughMode direct = lentSlot.direct();
+      if (direct != null) {
+        end = Math.min(end, direct.prepare(from, end, true));
+      } else if (from < end) {
         memory.allocate(from, end);
       }
       lock.sharedToo();

@@ -3,11 +3,13 @@ package io.regionfs.store;
 import io.regionfs.data.AppendQuery;
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.ByteCounts;
+import io.regionfs.data.ChangedBytes;
+import io.regionfs.data.Changes;
 import io.regionfs.data.DeferredTurn;
 import io.regionfs.data.Extension;
 import io.regionfs.data.MappedBuffer;
 import io.regionfs.data.OffsetChecks;
-import io.regionfs.data.PageRuns;
+import io.regionfs.data.PageDigest;
 import io.regionfs.data.PartWrite;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
@@ -18,7 +20,11 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.posix.Memory;
 import java.time.Instant;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Optional;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -145,11 +151,11 @@ public final class LocalRegion implements Region {
   }
 
   @Override
-  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
-    OffsetChecks.checkWrite(offset, runs.last());
-    long address = from(source, position, runs.last()).addressOrZero();
-    allocating(() -> region.changes().overwrite(offset, runs, address));
-    counts.written(runs.bytes());
+  public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
+    OffsetChecks.checkWrite(offset, changed.last());
+    long address = from(source, position, changed.last()).addressOrZero();
+    allocating(() -> region.changes().overwrite(offset, changed, address));
+    counts.written(changed.count());
   }
 
   @Override
@@ -216,9 +222,25 @@ public final class LocalRegion implements Region {
   }
 
   @Override
-  public long appendRun() {
+  public Changes changesSince(List<Long> version) {
     region.changes().requireHome();
-    return fenced(region::appendRun);
+    return fenced(() -> region.changesSince(Changes.numberOf(version)));
+  }
+
+  @Override
+  public Optional<long[]> digests(long offset, int pageBytes, BitSet pages) {
+    int bytes = Math.min(PageDigest.BUFFER_BYTES, pages.cardinality() * pageBytes);
+    try (Scratch buffer = new Scratch(Memory.allocate(bytes), bytes)) {
+      return Optional.of(new PageDigest(pageBytes).read(this, offset, pages, buffer));
+    }
+  }
+
+  /** A buffer that no other host reaches. */
+  private record Scratch(long address, int capacity) implements TransferBuffer {
+    @Override
+    public void close() {
+      Memory.free(address);
+    }
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.Extension;
 import io.regionfs.data.PageRuns;
 import io.regionfs.model.Errno;
@@ -136,12 +137,12 @@ public final class RegionChanges {
     return appends;
   }
 
-  public void overwrite(long offset, PageRuns runs, long address) {
+  public void overwrite(long offset, ChangedBytes changed, long address) {
     ChangeOrder at = order;
     if (at == null) {
-      region.overwrites().overwrite(offset, runs, address);
+      region.overwrites().overwrite(offset, changed, address);
     } else {
-      at.overwrite(offset, runs, address);
+      at.overwrite(offset, changed, address);
     }
   }
 

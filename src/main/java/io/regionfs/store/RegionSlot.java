@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.data.Changes;
 import io.regionfs.data.Slot;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -7,7 +8,9 @@ import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
+import io.regionfs.threads.Environment;
 import java.time.Instant;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,10 +28,19 @@ public final class RegionSlot {
   private final int index;
   private final long address;
 
-  /** The change time up to which {@link #otherChanges} has counted. Both are under the monitor. */
+  /** The change time up to which {@link #log} is complete. Both are under the monitor. */
   private long accountedTime;
 
-  private long otherChanges;
+  /** Null until somebody asks for the version. */
+  private @Nullable ChangeLog log;
+
+  /**
+   * Whether somebody has asked for ranges. Most regions are never mapped elsewhere, and keep none.
+   */
+  private boolean followed;
+
+  /** Whether a host may write one-sided without setting the times, just after this one has. */
+  private volatile boolean hasSilentWriters;
 
   private final long remoteAddress;
   private final int remoteKey;
@@ -166,24 +178,55 @@ public final class RegionSlot {
   }
 
   /** As {@link #modified}, after an append. */
-  synchronized void appended(Instant now) {
+  synchronized void appended(Environment clock) {
+    boolean unused = tryAccount(clock.timeOfDay());
+  }
+
+  /** As {@link #modified}, after a write of this range. */
+  synchronized void written(Environment clock, long from, long to) {
+    if (log == null || !followed || hasSilentWriters) {
+      modified(clock.timeOfDay());
+    } else if (tryAccount(clock.timeOfDay())) {
+      log.add(from, to);
+    }
+  }
+
+  /** Sets the times. Returns false if the log may lack an earlier change. */
+  private boolean tryAccount(Instant now) {
     long time = Slot.nanos(now);
     // With a clock that is behind, two changes may choose the same time.
     if (time > accountedTime
         && Memory.compareAndSwapLong(address + Slot.CTIME, accountedTime, time)) {
       accountedTime = time;
       Memory.putLongVolatile(address + Slot.MTIME, time);
-    } else {
-      modified(now);
+      return true;
     }
+    modified(now);
+    return false;
   }
 
-  /** Grows if anything but an append has set the change time: here, or one-sided by any release. */
-  synchronized long otherChanges() {
+  /** A host of 0.7.0 or before has attached, and may write. */
+  public void onSilentWriter() {
+    hasSilentWriters = true;
+  }
+
+  /**
+   * A change time that is not accounted for shows a change of unknown bytes: one-sided, or here.
+   *
+   * @param first the version of the region before any change
+   * @param version an earlier one, or 0
+   */
+  synchronized Changes changesSince(long first, long version) {
+    if (log == null) {
+      log = new ChangeLog();
+    }
+    followed |= version != 0;
     long time = Memory.getLongVolatile(address + Slot.CTIME);
-    otherChanges += time == accountedTime ? 0 : 1;
-    accountedTime = time;
-    return otherChanges;
+    if (time != accountedTime) {
+      log.addUnknown();
+      accountedTime = time;
+    }
+    return new Changes(List.of(first + log.count()), log.since(version - first));
   }
 
   /** Sets the modification time to any value, and the change time to now. */

@@ -49,14 +49,14 @@ final class KernelRegion implements Region {
   }
 
   @Override
-  public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
-    for (int run = 0; run < runs.size(); run++) {
-      long start = offset + runs.start(run);
-      long length = Math.min(stat().size(), offset + runs.end(run)) - start;
+  public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
+    for (int at = changed.first();
+        at < changed.last();
+        at = changed.nextChanged(changed.runEnd(at))) {
+      long start = offset + at;
+      long length = Math.min(stat().size(), offset + changed.runEnd(at)) - start;
       if (length > 0) {
-        checkAll(
-            C.pwrite(fd, source.address() + position + runs.start(run), length, start),
-            (int) length);
+        checkAll(C.pwrite(fd, source.address() + position + at, length, start), (int) length);
       }
     }
   }

@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import io.regionfs.posix.Memory;
+import java.util.BitSet;
 import java.util.Random;
 
 /** Reads and writes regions as arrays, through a transfer buffer of 8 MiB. For one thread. */
@@ -54,11 +55,11 @@ final class RegionBytes implements AutoCloseable {
    * @param bounds where each part begins and ends
    */
   void overwrite(Region region, long offset, byte[] data, int... bounds) {
-    PageRuns runs = new PageRuns(bounds.length / 2);
+    BitSet changed = new BitSet();
     for (int i = 0; i < bounds.length; i += 2) {
-      runs.add(bounds[i], bounds[i + 1]);
+      changed.set(bounds[i], bounds[i + 1]);
     }
-    region.overwrite(offset, buffer, fill(data), runs);
+    region.overwrite(offset, buffer, fill(data), ChangedBytes.of(changed));
   }
 
   long append(Region region, byte[] data) {

@@ -3,7 +3,7 @@ package io.regionfs.fs;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.AnonymousBuffer;
 import io.regionfs.data.AttemptGuard;
-import io.regionfs.data.PageRuns;
+import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
@@ -149,13 +149,11 @@ public final class FakeRegions implements Regions {
       touch();
     }
 
-    synchronized void overwrite(long offset, long address, PageRuns runs) {
-      for (int run = 0; run < runs.size(); run++) {
-        long start = offset + runs.start(run);
-        int length = (int) (Math.min(data.length, offset + runs.end(run)) - start);
-        if (length > 0) {
-          Memory.get(address + runs.start(run), data, (int) start, length);
-        }
+    synchronized void overwrite(long offset, long address, ChangedBytes changed) {
+      for (int at = changed.first();
+          at < Math.min(changed.last(), data.length - offset);
+          at = changed.nextChanged(at + 1)) {
+        data[(int) offset + at] = Memory.getByte(address + at);
       }
       touch();
     }
@@ -223,8 +221,8 @@ public final class FakeRegions implements Regions {
     }
 
     @Override
-    public void overwrite(long offset, TransferBuffer source, int position, PageRuns runs) {
-      bytes().overwrite(offset, source.address() + position, runs);
+    public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
+      bytes().overwrite(offset, source.address() + position, changed);
     }
 
     @Override

@@ -5,6 +5,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -17,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Stands for the kernel of a node, with a shared mapping of one open file. */
 final class MappedPages implements FileSystem.ForgetListener {
-  static final int PAGE = 4096;
+  static final int PAGE = KernelPage.BYTES;
 
   private final OpenFile file;
   private final TransferBuffer buffer;

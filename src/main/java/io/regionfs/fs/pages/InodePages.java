@@ -2,7 +2,10 @@ package io.regionfs.fs.pages;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.data.PageRuns;
+import io.regionfs.data.ChangedBytes;
+import io.regionfs.data.Changes.Range;
+import io.regionfs.data.PageDigest;
+import io.regionfs.data.ReadOnlyRegion;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
@@ -13,11 +16,14 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import java.time.Duration;
-import java.util.BitSet;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,15 +41,16 @@ import org.jspecify.annotations.Nullable;
  *       while nobody has the file open for writing need no twins.
  * </ul>
  *
+ * <p>A page is <em>recorded</em> if it has a twin, or else a digest ({@link ReadPages}). {@link
+ * OutdatedPages} keeps such a page while it is equal to the file's.
+ *
  * <p>The monitor is held to copy and compare pages, never while a thread waits for a home or for
  * memory.
  */
 public final class InodePages {
   private static final int PAGE = KernelPage.BYTES;
-  private static final int MOST_RUNS_OF_PAGE = PAGE / 2 + 1;
+
   private static final Duration PATIENCE = Duration.ofSeconds(1);
-  private static final ThreadLocal<PageRuns> RUNS =
-      ThreadLocal.withInitial(() -> new PageRuns(2 * MOST_RUNS_OF_PAGE));
 
   private final InodeId inode;
   private final TwinEvictor evictor;
@@ -65,6 +72,13 @@ public final class InodePages {
   @GuardedBy("this")
   private final Twins twins;
 
+  @GuardedBy("this")
+  private final ReadPages digests;
+
+  /** The READs in progress, whose pages may not be recorded yet. */
+  @GuardedBy("this")
+  private final List<Range> reading = new ArrayList<>(0);
+
   private volatile boolean writable;
 
   /** As {@link #givenAt}, for pages without twins. */
@@ -73,8 +87,11 @@ public final class InodePages {
   /** The bytes that the kernel has read since it last dropped all pages. */
   private final AtomicLong keptBytes = new AtomicLong();
 
-  /** The reads in progress that will make twins. */
-  private final AtomicInteger filling = new AtomicInteger();
+  /** As {@link #givenAt}, for pages without digests. Earlier opens may have left some. */
+  private final AtomicLong givenWithoutDigestsAt = new AtomicLong();
+
+  /** As {@link #keptFrom}, for pages that are not recorded. */
+  private final AtomicLong unrecordedFrom = new AtomicLong();
 
   private final AtomicBoolean writtenBack = new AtomicBoolean();
   private final AtomicLong locks = new AtomicLong();
@@ -87,6 +104,7 @@ public final class InodePages {
   public InodePages(InodeId inode, TwinEvictor evictor) {
     this.inode = inode;
     this.evictor = evictor;
+    this.digests = new ReadPages(evictor.roomForDigests);
     this.twins = new Twins(evictor.labelsOf(inode));
   }
 
@@ -99,6 +117,7 @@ public final class InodePages {
     if (writable != now) {
       synchronized (this) {
         writable = now;
+        forgetDigests();
         if (!now) {
           forget(0, Long.MAX_VALUE, Long.MAX_VALUE);
           unreported.set(null);
@@ -118,7 +137,14 @@ public final class InodePages {
    */
   public boolean giveWithoutTwins() {
     long unused = give(0);
+    forgetDigests();
     return !writable;
+  }
+
+  /** Frees the digests, because the file is closed or its pages are about to be dropped. */
+  public synchronized void forgetDigests() {
+    givenWithoutDigestsAt.accumulateAndGet(time.get(), Math::max);
+    digests.forget(0, Long.MAX_VALUE, Long.MAX_VALUE);
   }
 
   /** The kernel may have pages from an earlier process, whose twins may be incomplete. */
@@ -138,27 +164,67 @@ public final class InodePages {
   /** Fills pages of the kernel. */
   public void read(Region region, long offset, int length, TransferBuffer staging, ReadSink sink) {
     long now = give(length);
-    if (!writable) {
+    if (!writable && region instanceof ReadOnlyRegion) {
+      givenWithoutDigestsAt.accumulateAndGet(now, Math::max);
       region.readPages(offset, length, staging, sink);
       return;
     }
-    // The kernel does not have these pages now, so their old twins are useless. Without these
-    // twins, a thread that drops pages with twins never waits for this read.
-    forgetRange(offset, offset + length);
-    int read;
-    filling.incrementAndGet();
+    Range range = new Range(offset, offset + length);
+    synchronized (this) {
+      reading.add(range);
+    }
     try {
-      // The twin must be exactly what the kernel gets, but a region's own memory may change
-      // meanwhile. So both get the bytes of the staging buffer.
-      read = ReadSink.readInto(region, offset, length, staging);
-      // Not in the sink: the region may be locked there, and this waits for twin memory.
-      if (!remember(now, offset, length, staging.address(), read)) {
-        throw new FsException(Errno.ENOMEM, "no room for twins of inode " + inode);
+      if (writable) {
+        sink.accept(staging.address(), readWithTwins(region, range, staging, now));
+      } else {
+        region.readPages(
+            offset,
+            length,
+            staging,
+            (address, count) -> {
+              putDigests(range, address == staging.address() ? address : 0, count, now);
+              sink.accept(address, count);
+            });
       }
     } finally {
-      filling.decrementAndGet();
+      synchronized (this) {
+        reading.remove(range);
+      }
     }
-    sink.accept(staging.address(), read);
+  }
+
+  /**
+   * @param bytes 0 for this host's own memory, which may change meanwhile and is cheap to read
+   *     again
+   */
+  private void putDigests(Range range, long bytes, int count, long now) {
+    long first = range.from() / PAGE;
+    long[] made = new long[(int) ((range.to() - 1) / PAGE - first) + 1];
+    if (bytes != 0 && range.from() % PAGE == 0) {
+      PageDigest digest = new PageDigest(PAGE);
+      Arrays.setAll(made, i -> digest.of(bytes + (long) i * PAGE, count - (long) i * PAGE));
+    }
+    synchronized (this) {
+      if (!digests.put(first, made, now)) {
+        givenWithoutDigestsAt.accumulateAndGet(time.get(), Math::max);
+      }
+    }
+  }
+
+  /** Returns the number of bytes in the buffer. */
+  private int readWithTwins(Region region, Range range, TransferBuffer staging, long now) {
+    int length = (int) (range.to() - range.from());
+    // The kernel does not have these pages now, so their old twins are useless. Without these
+    // twins, the thread that makes room for twins never waits for this read.
+    forgetRange(range.from(), range.to());
+    // The twin must be exactly what the kernel gets, but a region's own memory may change
+    // meanwhile. So both get the bytes of the staging buffer.
+    int read = ReadSink.readInto(region, range.from(), length, staging);
+    // Not in the sink: the region may be locked there, and this waits for twin memory.
+    if (!remember(now, range.from(), length, staging.address(), read)) {
+      throw new FsException(Errno.ENOMEM, "no room for twins of inode " + inode);
+    }
+    return read;
   }
 
   /**
@@ -199,6 +265,8 @@ public final class InodePages {
   private synchronized void put(long first, long[] given, long now) {
     if (writable) {
       twins.put(first, given, now);
+    } else {
+      forgetDigests();
     }
   }
 
@@ -211,35 +279,27 @@ public final class InodePages {
    */
   public void write(Region region, long offset, TransferBuffer source, int position, int length) {
     writtenBack.set(true);
-    PageRuns runs = RUNS.get();
-    runs.clear();
+    PageDiff diff = new PageDiff(length);
     long bytes = source.address() + position;
-    int done = 0;
-    int at = 0;
-    while (at < length) {
-      int part = (int) Math.min(length - at, PAGE - (offset + at) % PAGE);
-      compare(offset + at, bytes + at, part, at, runs);
-      at += part;
-      if (at == length || runs.room() < MOST_RUNS_OF_PAGE) {
-        if (!runs.isEmpty()) {
-          region.overwrite(offset, source, position, runs);
-        }
-        written(offset + done, bytes + done, at - done);
-        done = at;
-        runs.clear();
-      }
+    for (int at = 0, part; at < length; at += part) {
+      part = (int) Math.min(length - at, PAGE - (offset + at) % PAGE);
+      compare(offset + at, bytes + at, part, at, diff);
     }
+    ChangedBytes changed = diff.result();
+    if (!changed.isEmpty()) {
+      region.overwrite(offset, source, position, changed);
+    }
+    written(offset, bytes, length);
   }
 
-  private synchronized void compare(long offset, long bytes, int length, int at, PageRuns runs) {
+  private synchronized void compare(long offset, long bytes, int length, int at, PageDiff diff) {
     long twin = twins.address(offset / PAGE);
-    if (twin == 0) {
-      runs.add(at, at + length);
-      return;
-    }
     int inPage = (int) (offset % PAGE);
-    int zeroedFrom = twins.zeroedFrom(offset / PAGE) - inPage;
-    PageDiff.add(twin + inPage, bytes, length, at, runs, zeroedFrom, PAGE - inPage);
+    if (twin == 0) {
+      diff.addAll(at, length);
+    } else {
+      diff.compare(twin + inPage, bytes, length, at, twins.zeroedFrom(offset / PAGE) - inPage);
+    }
   }
 
   /** Copies written bytes to the twins, so that the next comparison finds only later changes. */
@@ -329,13 +389,41 @@ public final class InodePages {
     return writable && mayBeKept();
   }
 
-  /** Whether each page in the kernel has a twin, except for those that {@link #isBeingFilled}. */
-  public boolean hasAllTwins() {
-    return writable && givenWithoutTwinsAt.get() < keptFrom.get();
+  /** Whether each page in the kernel is recorded, except for those of {@link #readsInProgress}. */
+  synchronized boolean areAllRecorded() {
+    return (writable ? givenWithoutTwinsAt : givenWithoutDigestsAt).get() < unrecordedFrom.get();
   }
 
-  public boolean isBeingFilled() {
-    return filling.get() > 0;
+  synchronized List<Range> readsInProgress() {
+    return List.copyOf(reading);
+  }
+
+  /** Increments the {@link #time}. */
+  long nextTime() {
+    return time.incrementAndGet();
+  }
+
+  /** The kernel has no unrecorded page left that it got before this time. */
+  void onUnrecordedDropped(long before) {
+    unrecordedFrom.accumulateAndGet(before, Math::max);
+  }
+
+  /** The first page of each group of neighbours in which some are recorded. */
+  synchronized long[] recordedGroups() {
+    return LongStream.concat(LongStream.of(twins.blockStarts()), digests.groupStarts()).toArray();
+  }
+
+  /**
+   * Empty if the page is not recorded; {@link PageDigest#NONE} if the kernel may have zeroed it.
+   */
+  synchronized OptionalLong digestOf(long page, PageDigest digest) {
+    long twin = twins.address(page);
+    if (twin != 0) {
+      return OptionalLong.of(
+          twins.zeroedFrom(page) < PAGE ? PageDigest.NONE : digest.of(twin, PAGE));
+    }
+    long known = digests.digest(page);
+    return known == PageDigest.NONE ? OptionalLong.empty() : OptionalLong.of(known);
   }
 
   /** An estimate of what the kernel keeps. */
@@ -346,10 +434,16 @@ public final class InodePages {
   /**
    * The file before its outdated pages were dropped.
    *
-   * @param run see {@link Region#appendRun}
-   * @param settled whether the pages have all changes from before that run
+   * @param version see {@link Region#changesSince}
+   * @param doubts the oldest first
    */
-  public record Update(RegionStat file, long run, boolean settled) {}
+  public record Update(RegionStat file, List<Long> version, List<Doubt> doubts) {}
+
+  /**
+   * A changed range, which is compared once more a little later. A one-sided write just after the
+   * change may not show in the times, and this host's own writes reach their twins after the home.
+   */
+  public record Doubt(Range range, long noticedNanos) {}
 
   public @Nullable Update lastUpdate() {
     return lastUpdate;
@@ -425,55 +519,6 @@ public final class InodePages {
   }
 
   /**
-   * Drops the pages whose twins differ from the file, because another host has changed them. Waits
-   * as {@link #drop} does.
-   *
-   * @param buffer whose capacity is a multiple of 64 KiB
-   * @return the bytes that were dropped
-   */
-  public long dropChanged(Region region, TransferBuffer buffer) {
-    long[] starts;
-    synchronized (this) {
-      starts = twins.blockStarts();
-    }
-    long dropped = 0;
-    for (int next = 0; next < starts.length; ) {
-      long first = starts[next];
-      int count = 0;
-      while (next < starts.length
-          && starts[next] == first + count
-          && count < buffer.capacity() / PAGE) {
-        count += Twins.BLOCK_PAGES;
-        next++;
-      }
-      int read = ReadSink.readInto(region, first * PAGE, count * PAGE, buffer);
-      Memory.fill(buffer.address() + read, (long) count * PAGE - read, (byte) 0);
-      BitSet changed = changed(first, count, buffer.address());
-      for (int from = changed.nextSetBit(0); from >= 0; ) {
-        int to = changed.nextClearBit(from);
-        drop((first + from) * PAGE, (first + to) * PAGE);
-        from = changed.nextSetBit(to);
-      }
-      dropped += (long) changed.cardinality() * PAGE;
-    }
-    return dropped;
-  }
-
-  /** Which of these pages may differ in the kernel from the bytes at an address. */
-  private synchronized BitSet changed(long first, int count, long bytes) {
-    BitSet changed = new BitSet(count);
-    for (int i = 0; i < count; i++) {
-      long twin = twins.address(first + i);
-      if (twin != 0
-          && (twins.zeroedFrom(first + i) < PAGE
-              || !PageDiff.areEqual(twin, bytes + (long) i * PAGE, PAGE))) {
-        changed.set(i);
-      }
-    }
-    return changed;
-  }
-
-  /**
    * Has the kernel write back and drop all pages. Waits for homes; see {@link
    * PageDropper#dropPages} for who may call it.
    *
@@ -492,13 +537,19 @@ public final class InodePages {
   }
 
   public void drop(PageDropper kernel, long from, long to) {
-    long now = time.incrementAndGet();
-    kernel.dropPages(inode, from, to == Long.MAX_VALUE ? to : to - from);
+    long now = nextTime();
+    long length = to == Long.MAX_VALUE ? to : to - from;
+    if (!mayBeDirty()) {
+      kernel.dropPages(inode, from, length);
+    } else if (!kernel.dropAndAwaitStores(inode, from, length)) {
+      return; // a page that comes back without its twin would undo other hosts' stores
+    }
     synchronized (this) {
       forget(from, to, now);
     }
     if (from == 0 && to == Long.MAX_VALUE) {
       keptFrom.accumulateAndGet(now, Math::max);
+      onUnrecordedDropped(now);
       keptBytes.set(0);
     }
   }
@@ -521,9 +572,12 @@ public final class InodePages {
     return true;
   }
 
-  /** Forgets the twins of pages that begin in this range and that the kernel got before a time. */
+  /**
+   * Forgets the records of pages that begin in this range and that the kernel got before a time.
+   */
   @GuardedBy("this")
   private void forget(long from, long to, long before) {
     twins.forget((from + PAGE - 1) / PAGE, (to - 1) / PAGE + 1, before, evictor);
+    digests.forget((from + PAGE - 1) / PAGE, (to - 1) / PAGE + 1, before);
   }
 }

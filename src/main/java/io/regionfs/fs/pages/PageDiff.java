@@ -1,49 +1,59 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.data.PageRuns;
+import io.regionfs.data.ChangedBytes;
 import io.regionfs.posix.Memory;
+import java.util.BitSet;
 
-/** Finds the bytes in which a page differs from its twin. */
-public final class PageDiff {
-  private PageDiff() {}
+/** Collects exactly the bytes in which some pages differ from their twins. For one thread. */
+final class PageDiff {
+  private static final long LOW_BITS = 0x7f7f7f7f7f7f7f7fL;
+
+  /** Multiplying by it moves the highest bit of each byte into the highest byte. */
+  private static final long GATHER = 0x0002040810204081L;
+
+  /** A bit for each byte. */
+  private final long[] mask;
+
+  PageDiff(int length) {
+    mask = new long[(length + Long.SIZE - 1) / Long.SIZE];
+  }
 
   /**
-   * Adds exactly the bytes that differ to the runs. The kernel may have zeroed a part of the page
-   * itself. A zero in that part is no difference.
+   * Compares one page, or a part of it.
    *
    * @param twin address of the old bytes
    * @param page address of the new bytes
-   * @param length in bytes
-   * @param position the page's position in the runs
-   * @param runs must have room for {@code length / 2 + 1} more
-   * @param from where the zeroed part begins in the page
-   * @param to where it ends
+   * @param position of the first of them in the result
+   * @param zeroedFrom from this one on, the kernel may have zeroed them, so a zero is no difference
    */
-  static void add(long twin, long page, int length, int position, PageRuns runs, int from, int to) {
+  void compare(long twin, long page, int length, int position, int zeroedFrom) {
+    int byWords = position % Long.BYTES == 0 ? Math.min(length, zeroedFrom) : 0;
     int at = 0;
-    while (at < length) {
-      if (at + Long.BYTES <= length && Memory.getLong(twin + at) == Memory.getLong(page + at)) {
-        at += Long.BYTES;
-        continue;
-      }
-      int end = Math.min(length, at + Long.BYTES);
-      for (; at < end; at++) {
-        byte now = Memory.getByte(page + at);
-        boolean zeroed = now == 0 && at >= from && at < to;
-        if (now != Memory.getByte(twin + at) && !zeroed) {
-          runs.add(position + at, position + at + 1);
-        }
+    for (; at + Long.BYTES <= byWords; at += Long.BYTES) {
+      long difference = Memory.getLong(twin + at) ^ Memory.getLong(page + at);
+      long highBits = (((difference & LOW_BITS) + LOW_BITS) | difference) & ~LOW_BITS;
+      add(position + at, (highBits * GATHER) >>> 56);
+    }
+    for (; at < length; at++) {
+      byte now = Memory.getByte(page + at);
+      if (now != Memory.getByte(twin + at) && (now != 0 || at < zeroedFrom)) {
+        add(position + at, 1);
       }
     }
   }
 
-  /** Whether two ranges have the same bytes. The length is a multiple of 8. */
-  static boolean areEqual(long twin, long page, int length) {
-    for (int at = 0; at < length; at += Long.BYTES) {
-      if (Memory.getLong(twin + at) != Memory.getLong(page + at)) {
-        return false;
-      }
+  /** For a page without a twin. */
+  void addAll(int position, int length) {
+    for (int at = 0; at < length; at++) {
+      add(position + at, 1);
     }
-    return true;
+  }
+
+  private void add(int position, long bits) {
+    mask[position >> 6] |= bits << (position & 63);
+  }
+
+  ChangedBytes result() {
+    return ChangedBytes.of(BitSet.valueOf(mask));
   }
 }

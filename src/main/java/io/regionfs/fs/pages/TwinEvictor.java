@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +42,11 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   private volatile @Nullable PageDropper kernel;
   private volatile @Nullable Consumer<InodePages> watch;
 
+  /** Shared by the {@link ReadPages} of all files. */
+  final Semaphore roomForDigests = ReadPages.newRoom();
+
   private volatile boolean warned;
+  private volatile boolean refused;
   private volatile MemoryWatch.@Nullable Share share;
   private volatile @Nullable FileStore tmpfs;
 
@@ -160,9 +165,14 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
         limit.watch();
       }
       dropIfShort();
-    } while (taken < twins.length && awaitFree(deadline));
+    } while (taken < twins.length && deadline - environment.nanos() > 0 && awaitFree(deadline));
     Arrays.fill(twins, memory.overdraw(twins, taken), twins.length, 0);
-    if (taken < twins.length && !warned) {
+    if (twins[twins.length - 1] == 0 && !refused) {
+      refused = true;
+      LOG.warn(
+          "Pages of inode {} cannot be read, as their twins get no memory: raise -o twins=SIZE or ulimit -v, or make room in the memory directory",
+          pages.inode());
+    } else if (taken < twins.length && !warned) {
       warned = true;
       LOG.warn(
           "Pages of inode {} and others are read slowly, as they wait for room: raise -o twins=SIZE",

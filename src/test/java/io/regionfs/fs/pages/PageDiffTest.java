@@ -2,7 +2,7 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.data.PageRuns;
+import io.regionfs.data.ChangedBytes;
 import io.regionfs.posix.Memory;
 import io.regionfs.testing.Seeds;
 import java.util.Arrays;
@@ -14,7 +14,7 @@ public class PageDiffTest {
   private static final int PAGE = 4096;
   private final long twin = Memory.allocate(PAGE);
   private final long page = Memory.allocate(PAGE);
-  private final PageRuns runs = new PageRuns(PAGE / 2 + 1);
+  private PageDiff diff = new PageDiff(2 * PAGE);
 
   @AfterEach
   void free() {
@@ -30,8 +30,8 @@ public class PageDiffTest {
   @Test
   void whatIsEqualHasNoRuns() {
     set(new byte[PAGE], new byte[PAGE]);
-    PageDiff.add(twin, page, PAGE, 0, runs, 0, 0);
-    assertThat(runs.isEmpty()).isTrue();
+    diff.compare(twin, page, PAGE, 0, PAGE);
+    assertThat(diff.result().isEmpty()).isTrue();
   }
 
   @Test
@@ -41,7 +41,7 @@ public class PageDiffTest {
     after[21] = 1;
     after[PAGE - 1] = 1;
     set(new byte[PAGE], after);
-    PageDiff.add(twin, page, PAGE, 100, runs, 0, 0);
+    diff.compare(twin, page, PAGE, 100, PAGE);
     assertThat(text()).isEqualTo("105-119 121-122 4195-4196 ");
   }
 
@@ -51,7 +51,7 @@ public class PageDiffTest {
     after[12] = 1;
     after[13] = 1;
     set(new byte[PAGE], after);
-    PageDiff.add(twin, page, 13, 0, runs, 0, 0);
+    diff.compare(twin, page, 13, 0, PAGE);
     assertThat(text()).isEqualTo("12-13 ");
   }
 
@@ -63,8 +63,8 @@ public class PageDiffTest {
     Arrays.fill(after, 10, 40, (byte) 0);
     after[20] = 9;
     set(before, after);
-    PageDiff.add(twin, page, PAGE, 0, runs, 15, 30);
-    assertThat(text()).isEqualTo("10-15 20-21 30-40 ");
+    diff.compare(twin, page, PAGE, 0, 15);
+    assertThat(text()).isEqualTo("10-15 20-21 ");
   }
 
   @Test
@@ -78,13 +78,12 @@ public class PageDiffTest {
         after[random.nextInt(PAGE)] = (byte) random.nextInt();
       }
       set(before, after);
-      runs.clear();
-      PageDiff.add(twin, page, PAGE, 0, runs, 0, 0);
-      for (int run = 0; run < runs.size(); run++) {
-        for (int at = runs.start(run); at < runs.end(run); at++) {
-          assertThat(after[at]).isNotEqualTo(before[at]);
-          before[at] = after[at];
-        }
+      diff = new PageDiff(PAGE);
+      diff.compare(twin, page, PAGE, 0, PAGE);
+      ChangedBytes changed = diff.result();
+      for (int at = changed.first(); at < changed.last(); at = changed.nextChanged(at + 1)) {
+        assertThat(after[at]).isNotEqualTo(before[at]);
+        before[at] = after[at];
       }
       assertThat(before).isEqualTo(after);
     }
@@ -92,8 +91,11 @@ public class PageDiffTest {
 
   private String text() {
     StringBuilder text = new StringBuilder();
-    for (int run = 0; run < runs.size(); run++) {
-      text.append(runs.start(run)).append('-').append(runs.end(run)).append(' ');
+    ChangedBytes changed = diff.result();
+    for (int at = changed.first();
+        at < changed.last();
+        at = changed.nextChanged(changed.runEnd(at))) {
+      text.append(at).append('-').append(changed.runEnd(at)).append(' ');
     }
     return text.toString();
   }

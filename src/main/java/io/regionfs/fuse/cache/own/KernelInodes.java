@@ -92,4 +92,10 @@ public final class KernelInodes {
   public boolean mayBeMappedBy(int thread, InodeId inode) {
     return SharedMappings.mayInclude(thread, (int) device, (int) (device >>> 32), inode.value());
   }
+
+  /** Whether the thread's process has any mapping of the inode, or hides its mappings. */
+  public boolean seemsMappedBy(int thread, InodeId inode) {
+    return SharedMappings.isListedOrHidden(
+        thread, (int) device, (int) (device >>> 32), inode.value());
+  }
 }

@@ -138,6 +138,11 @@ final class CachedFile {
     return users.size() > MOST_USERS ? List.of() : List.copyOf(users);
   }
 
+  /** As many of those threads as are known. */
+  synchronized List<Integer> firstUsers() {
+    return List.copyOf(users);
+  }
+
   synchronized void addReader(OpenFile file, boolean cached, boolean write) {
     readers.add(file);
     cachedReaders = cachedReaders + (cached ? 1 : 0);

@@ -38,6 +38,26 @@ import org.jspecify.annotations.Nullable;
  * a drop has ended        -                 -                    only that of later READs
  * </pre>
  *
+ * <p>The other fields are why a bound cannot be moved yet, or why more bytes are in doubt:
+ *
+ * <pre>
+ * field          holds                          begins with           ends with            effect
+ * flights        sizes on their way             a grant, a cut        the kernel takes it  keep least and most apart
+ * drops          padding that is being dropped  beginDrop             its or a later end   still counts as padding
+ * dropsBegun     the number of the last drop    -                     -                    orders the drops
+ * truncations    a count of this host's         -                     -                    what was read before is read again
+ * emptying       opens with O_TRUNC             their answer          their return         least is 0 for a READ with twins
+ * unprepared     an answer that is no flight    tryPass               an observed size     the same
+ * leftOverUntil  pages beyond a lowered size    an observed size      their drop           a short READ drops them first
+ * metEnd         where a READ has met the end   that READ             a growth beyond it   a READ behind it sets heldUntil
+ * heldUntil      a reader may hold padding      a READ behind metEnd  WAKING_NANOS         a growth beyond metEnd waits
+ * rises          sizes before others' growth    its notice            a lock, TAKING_NANOS a cached write may zero from there
+ * reads          READs beside a cached write    a READ with twins     that write's answer  their pages are doubted or dropped
+ * storers        descriptors that can store     their open            their close          without any, rule 2 is off
+ * hasPages       whether any page can exist     a READ, cached write  -                    until then, a cut leaves no padding
+ * readable       whether READs can come         an open for reading   -                    until then, a resize needs no notice
+ * </pre>
+ *
  * <p>All methods are synchronized, and none waits.
  */
 final class KernelFile {

@@ -80,7 +80,7 @@ public final class PageCache {
     MountedKernel kernel = new MountedKernel(fileSystem, pages, notifier, ownCalls);
     this.files = new CachedFiles(kernel);
     this.revalidation = new Revalidation(fileSystem, files, kernel);
-    this.unleased = new UnleasedFiles(fileSystem, pages, revalidation);
+    this.unleased = new UnleasedFiles(fileSystem, pages, revalidation, this::seemsMapped);
   }
 
   /**
@@ -518,6 +518,12 @@ public final class PageCache {
     }
     List<Integer> users = file.users();
     return users.isEmpty() || users.stream().anyMatch(user -> mounted.mayBeMappedBy(user, inode));
+  }
+
+  private boolean seemsMapped(CachedFile file) {
+    KernelInodes mounted = inodes;
+    return mounted != null
+        && file.firstUsers().stream().anyMatch(user -> mounted.seemsMappedBy(user, file.inode));
   }
 
   /**

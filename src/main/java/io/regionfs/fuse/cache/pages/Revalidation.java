@@ -116,7 +116,7 @@ public final class Revalidation {
     }
     try {
       correct(file, null, attributes, thread);
-      if (fileSystem.isOnlyAppendedTo(file.inode)) {
+      if (fileSystem.tryDropOutdatedPages(file.inode)) {
         file.kernel.discardAnswers(); // for a new mtime the kernel would drop all pages
       }
     } catch (FsException e) {
@@ -174,6 +174,7 @@ public final class Revalidation {
       if (reading != null && file.hasFinalPages()) {
         file.kernel.discardAnswers();
       } else if (reading != null) {
+        fileSystem.onDroppingAllPages(file.inode);
         file.keeper.dropAll(() -> file.kernel.drop(0, KernelFile.ANY));
       }
       if (reading != null && leased) {

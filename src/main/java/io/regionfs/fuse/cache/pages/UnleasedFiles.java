@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,6 +43,7 @@ final class UnleasedFiles implements AutoCloseable {
   private final FileSystem fileSystem;
   private final PageInvalidator kernel;
   private final Revalidation revalidation;
+  private final Predicate<CachedFile> seemsMapped;
   private final Map<CachedFile, Watch> watches = new ConcurrentHashMap<>();
   private final AtomicBoolean ticking = new AtomicBoolean();
   private final Workers threads =
@@ -67,7 +69,12 @@ final class UnleasedFiles implements AutoCloseable {
     }
   }
 
-  UnleasedFiles(FileSystem fileSystem, PageInvalidator kernel, Revalidation revalidation) {
+  UnleasedFiles(
+      FileSystem fileSystem,
+      PageInvalidator kernel,
+      Revalidation revalidation,
+      Predicate<CachedFile> seemsMapped) {
+    this.seemsMapped = seemsMapped;
     this.fileSystem = fileSystem;
     this.kernel = kernel;
     this.revalidation = revalidation;
@@ -117,7 +124,10 @@ final class UnleasedFiles implements AutoCloseable {
     Watch watch = watches.get(file);
     try {
       if (watch != null) {
-        watch.hasPages = true;
+        // A large mapping would fetch all its pages again, however little the other host writes.
+        if (!fileSystem.followsManyPages(file.inode) || !seemsMapped.test(file)) {
+          watch.hasPages = true;
+        }
         follow(file, watch);
       }
     } catch (FsException e) {
@@ -192,6 +202,7 @@ final class UnleasedFiles implements AutoCloseable {
     }
     if (watch.hasPages && !file.hasFinalPages()) {
       watch.hasPages = false;
+      fileSystem.onDroppingAllPages(file.inode);
       file.keeper.dropAll(() -> kernel.drop(file.inode.value(), 0, Long.MAX_VALUE));
     }
   }

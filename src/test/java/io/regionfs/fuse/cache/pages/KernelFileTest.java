@@ -26,6 +26,7 @@ class KernelFileTest {
       try (ModelHost host =
           new ModelHost(seed, release, new byte[(1 + seed % 5) * ModelRace.RECORD])) {
         host.state.countStorers(programs.matches(".*\\b(STORE|WRITE).*") ? 1 : 0);
+        host.leased = !programs.contains("OTHER_") && seed % 2 == 1;
         change.accept(host);
         ModelRace race = new ModelRace(host, longestNanos);
         race.run(
@@ -46,7 +47,10 @@ class KernelFileTest {
         "READ, READ STAT, OTHER_APPENDS, APPEND LENGTHEN ALLOCATE TOUCH",
         "STORE, STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, APPEND LENGTHEN ALLOCATE TOUCH, STAT",
         "STORE_HEADER, STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, WRITE APPEND, STAT",
-        "READ, READ, WRITE APPEND LENGTHEN"
+        "READ, READ, WRITE APPEND LENGTHEN",
+        "READ, READ LOOKUP, STAT LOOKUP, APPEND LENGTHEN",
+        "READ, READ LOOKUP, WRITE_PAGES APPEND",
+        "STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, WRITE_PAGES, STAT LOOKUP"
       })
   void aGrowingFileKeepsItsBytesAndNobodyWaitsForATimer(String programs) {
     for (Release release : Release.values()) {

@@ -4,7 +4,7 @@ import static io.regionfs.fuse.cache.pages.KernelFile.ANY;
 import static io.regionfs.fuse.cache.pages.PageRequest.PAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.data.PageRuns;
+import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
@@ -46,6 +46,15 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
               new Class<?>[] {Region.class},
               (proxy, method, with) -> serve(with));
   private boolean revalidating;
+
+  /** Whether no other host changes the file, so that the pages can be current. */
+  boolean leased;
+
+  /** As in {@link CachedFile}. */
+  private boolean current;
+
+  private long generation;
+  private int changing;
 
   private record Buffer(long address, int capacity) implements TransferBuffer {
     static Buffer of(byte[] bytes) {
@@ -98,13 +107,13 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   private @Nullable Object serve(Object[] with) {
     int offset = ((Long) with[0]).intValue();
     byte[] found = fetch();
-    if (with[3] instanceof PageRuns runs) {
+    if (with[3] instanceof ChangedBytes changed) {
       versions.add(file().clone());
-      for (int run = 0; run < runs.size(); run++) {
-        threads.note("write back " + (offset + runs.start(run)));
-        for (int at = runs.start(run); at < runs.end(run) && offset + at < file().length; at++) {
-          file()[offset + at] = Memory.getByte(((Buffer) with[1]).address + at);
-        }
+      threads.note("write back " + (offset + changed.first()));
+      for (int at = changed.first();
+          at < changed.last() && offset + at < file().length;
+          at = changed.nextChanged(at + 1)) {
+        file()[offset + at] = Memory.getByte(((Buffer) with[1]).address + at);
       }
     } else {
       int count = Math.max(0, Math.min((Integer) with[1], found.length - offset));
@@ -115,18 +124,38 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
     return null;
   }
 
+  /** Runs a call of this host that changes the file. */
+  void whileChanging(Runnable call) {
+    changing++;
+    call.run();
+    generation++;
+    current = false;
+    changing--;
+  }
+
+  /** As {@link Revalidation#beforeAttributes}. */
   @Override
-  public void getattr(int thread, boolean forRead, Consumer<Long> answer) {
+  public void getattr(int thread, boolean forRead, Consumer<ModelKernel.Attributes> answer) {
     long size = askSize();
+    ModelKernel.Attributes found = new ModelKernel.Attributes(size, versions.size());
+    state.onRequestOf(thread, false);
+    if (!(current && changing == 0 && size <= state.most() && state.tryPass(size))) {
+      correct(thread, forRead, size);
+    }
+    threads.preempt();
+    answer.accept(found);
+  }
+
+  private void correct(int thread, boolean forRead, long size) {
     threads.sleepUntil(() -> !revalidating);
     revalidating = true;
+    long since = generation;
     keeper.follow(this::askSize, forRead ? KernelFile.UNKNOWN : size, thread);
     if (forRead) {
       keeper.dropAll(this::dropAll);
+      current |= leased && since == generation;
     }
     revalidating = false;
-    threads.preempt();
-    answer.accept(size);
   }
 
   @Override
@@ -206,7 +235,11 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
           @Override
           public Runnable asking(LongSupplier size, int attempts) {
             return () ->
-                kernel.getattr(answer -> answer.accept(Math.min(size(), size.getAsLong())));
+                kernel.getattr(
+                    answer ->
+                        answer.accept(
+                            new ModelKernel.Attributes(
+                                Math.min(size(), size.getAsLong()), versions.size())));
           }
         });
     return true;

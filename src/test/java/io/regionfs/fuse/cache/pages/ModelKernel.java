@@ -5,6 +5,7 @@ import static io.regionfs.fuse.cache.pages.PageRequest.PAGE;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.io.ByteArrayOutputStream;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
@@ -21,19 +22,33 @@ import java.util.function.IntSupplier;
  *
  * <p>Threads are preempted between any two steps, with the exceptions of decision 60: a reader
  * between finding its pages and copying them, and a cached write between changing a page and the
- * start of its request's handler.
+ * start of its request's handler, unless it has to wait.
  */
 final class ModelKernel {
   enum Release {
     /** Writes back a copy of a page, and drops the page without waiting for that. */
     LINUX_5_15,
+    /** The same, but a direct write first writes back and drops its pages. */
+    LINUX_6_8,
     /** Zeroes beyond the size in each write-back, and from the old size on when a file grows. */
     LINUX_7_3
   }
 
+  /** Of the answer to GETATTR or LOOKUP. */
+  record Attributes(long size, long mtime) {}
+
+  /** A program gets an error from read(2), or SIGBUS. */
+  static final class ReadFailure extends RuntimeException {
+    ReadFailure(long offset) {
+      super("a program cannot get the page at " + offset);
+    }
+  }
+
+  private static final int MAX_WRITE_PAGES = 2;
+
   /** The handlers of requests. Each calls its last parameter to answer. */
   interface Node {
-    void getattr(int thread, boolean forRead, Consumer<Long> answer);
+    void getattr(int thread, boolean forRead, Consumer<Attributes> answer);
 
     /** The answer is empty for an error. */
     void read(PageRequest read, Consumer<Optional<byte[]>> answer);
@@ -54,11 +69,13 @@ final class ModelKernel {
   }
 
   private final Interleaving threads;
+  private final Release release;
   private final boolean recent;
   private final Node node;
   private final TreeMap<Long, Page> pages = new TreeMap<>();
   private final Set<Long> inWriteBack = new HashSet<>();
   private long version;
+  private long mtime;
   private long requests;
   private int writesSent;
   private boolean inodeLocked;
@@ -68,6 +85,7 @@ final class ModelKernel {
 
   ModelKernel(Interleaving threads, Release release, Node node, long size) {
     this.threads = threads;
+    this.release = release;
     this.recent = release == Release.LINUX_7_3;
     this.node = node;
     this.size = size;
@@ -96,17 +114,37 @@ final class ModelKernel {
     return getattr(answer -> node.getattr(self, forRead, answer));
   }
 
-  /** fuse_do_getattr, fuse_change_attributes. */
-  @CanIgnoreReturnValue
-  long getattr(Consumer<Consumer<Long>> handler) {
+  /** fuse_dentry_revalidate. Returns the size that the kernel has afterwards. */
+  long lookup() {
+    int self = threads.self();
     long asked = version;
-    long answer = request("getattr", handler);
-    if (version == asked && !unstable && answer != size) {
-      setSize(answer);
-      truncate(answer, ANY);
+    changeAttributes(request("lookup", answer -> node.getattr(self, false, answer)), asked);
+    return size;
+  }
+
+  /** fuse_do_getattr. */
+  @CanIgnoreReturnValue
+  long getattr(Consumer<Consumer<Attributes>> handler) {
+    long asked = version;
+    Attributes answer = request("getattr", handler);
+    changeAttributes(answer, asked);
+    return answer.size;
+  }
+
+  /** fuse_change_attributes, with auto_inval_data. Each answer that is taken raises the version. */
+  private void changeAttributes(Attributes answer, long asked) {
+    if (version != asked || unstable) {
+      return;
+    }
+    Attributes old = new Attributes(size, mtime);
+    setSize(answer.size);
+    mtime = answer.mtime;
+    if (answer.size != old.size) {
+      truncate(answer.size, ANY);
+    }
+    if (!answer.equals(old)) {
       invalidate(0, ANY);
     }
-    return answer;
   }
 
   /** fuse_do_setattr. */
@@ -142,6 +180,9 @@ final class ModelKernel {
     lockInode();
     unstable = allocates;
     long seen = size;
+    if (!allocates && release != Release.LINUX_5_15) {
+      invalidate(seen, ANY); // fuse_direct_io, with direct_io_allow_mmap
+    }
     long end = this.<Long>request("extend", answer -> handlerAtSize.accept(seen, answer));
     if (allocates) {
       zeroGap(size, end);
@@ -152,7 +193,7 @@ final class ModelKernel {
     unlockInode();
   }
 
-  /** fuse_perform_write, of a part of one page. */
+  /** fuse_perform_write. The size changes only after the last request. */
   void write(
       long offset,
       byte[] bytes,
@@ -161,18 +202,44 @@ final class ModelKernel {
     lockInode();
     zeroGap(size, offset);
     unstable = size < offset + bytes.length;
-    Page page = lock(offset & -PAGE);
-    threads.block(() -> !inWriteBack.contains(page.start));
-    System.arraycopy(bytes, 0, page.bytes, (int) (offset % PAGE), bytes.length);
-    boolean held = !page.upToDate;
-    page.locked = held;
-    PageRequest write = new PageRequest(offset, bytes.length, threads.self(), ++requests);
+    long at = offset;
+    while (at < offset + bytes.length) {
+      at =
+          writePages(
+              at, Arrays.copyOfRange(bytes, (int) (at - offset), bytes.length), arrival, handler);
+      threads.preempt();
+    }
+    setSize(Math.max(size, at));
+    unlockInode();
+  }
+
+  /** fuse_fill_write_pages, fuse_send_write_pages: one request. Returns where it has ended. */
+  private long writePages(
+      long offset,
+      byte[] bytes,
+      Consumer<PageRequest> arrival,
+      BiConsumer<PageRequest, Consumer<Long>> handler) {
+    List<Page> filled = new ArrayList<>();
+    int count = 0;
+    Page last;
+    do {
+      last = lock((offset + count) & -PAGE);
+      int from = inPage(last, offset + count);
+      int part = Math.min(PAGE - from, bytes.length - count);
+      System.arraycopy(bytes, count, last.bytes, from, part);
+      threads.note("copy to " + (offset + count));
+      count += part;
+      last.upToDate |= part == PAGE;
+      last.locked = !last.upToDate;
+      filled.add(last);
+    } while (!last.locked && count < bytes.length && filled.size() < MAX_WRITE_PAGES);
+    boolean held = last.locked;
+    filled.forEach(page -> threads.block(() -> !inWriteBack.contains(page.start)));
+    PageRequest write = new PageRequest(offset, count, threads.self(), ++requests);
     arrival.accept(write);
     long end = this.<Long>request("write", answer -> handler.accept(write, answer));
-    page.locked &= !held;
-    threads.preempt();
-    setSize(Math.max(size, end));
-    unlockInode();
+    last.locked &= !held;
+    return end;
   }
 
   /** fuse_notify_store, whose copy fails. */
@@ -226,7 +293,7 @@ final class ModelKernel {
     return false;
   }
 
-  /** fuse_readahead for missing pages, otherwise fuse_read_folio. */
+  /** fuse_readahead for missing pages, which hides a failure. Otherwise fuse_read_folio. */
   private void fetch(long start) {
     boolean ahead =
         !pages.containsKey(start) && !pages.containsKey(start + PAGE) && start + PAGE < size;
@@ -256,6 +323,9 @@ final class ModelKernel {
     threads.note("read " + start + (answer.isPresent() ? " to " + end : " fails"));
     if (end < Math.min(size, read.end()) && version == asked && !unstable) {
       setSize(end); // fuse_short_read
+    }
+    if (answer.isEmpty() && known != null) {
+      throw new ReadFailure(start);
     }
     if (answer.isEmpty()) {
       threads.preempt();

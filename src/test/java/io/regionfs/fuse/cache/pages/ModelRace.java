@@ -21,12 +21,14 @@ final class ModelRace {
   enum Call {
     READ,
     STAT,
+    LOOKUP,
     STORE,
     STORE_HEADER,
     SYNC,
     RECLAIM,
     APPEND,
     WRITE,
+    WRITE_PAGES,
     LENGTHEN,
     ALLOCATE,
     TOUCH,
@@ -81,7 +83,14 @@ final class ModelRace {
       Call call = calls.get(threads.random.nextInt(calls.size()));
       long start = threads.now();
       threads.note(call.name());
-      make(call, threads.self());
+      try {
+        make(call, threads.self());
+      } catch (ModelKernel.ReadFailure e) {
+        // Decision 60 allows that only after the node's deadline.
+        assertThat(threads.now() - start)
+            .as(e.getMessage())
+            .isGreaterThan(SizeKeeper.PATIENT_NANOS);
+      }
       assertThat(threads.now() - start).as("time of %s", call).isLessThan(longestNanos);
     }
     running--;
@@ -91,17 +100,20 @@ final class ModelRace {
     switch (call) {
       case READ -> read();
       case STAT -> threads.note("stat shows " + kernel.stat(false));
+      case LOOKUP -> threads.note("lookup leaves " + kernel.lookup());
       case STORE -> store(kernel.stat(false) - RECORD);
       case STORE_HEADER -> store(0);
       case SYNC -> kernel.sync();
       case RECLAIM -> host.dropAll();
-      case APPEND -> append(self);
-      case WRITE -> write();
-      case LENGTHEN -> set(true, self, () -> host.resizeAtHome(end() + RECORD));
-      case ALLOCATE -> allocate(self);
-      case TOUCH -> set(false, self, () -> {});
-      case SHORTEN -> set(true, self, this::shorten);
-      case REWRITE -> rewrite(self);
+      case APPEND -> host.whileChanging(() -> append(self));
+      case WRITE -> host.whileChanging(() -> write(1));
+      case WRITE_PAGES -> host.whileChanging(() -> write(2 + threads.random.nextInt(10)));
+      case LENGTHEN ->
+          host.whileChanging(() -> set(true, self, () -> host.resizeAtHome(end() + RECORD)));
+      case ALLOCATE -> host.whileChanging(() -> allocate(self));
+      case TOUCH -> host.whileChanging(() -> set(false, self, () -> {}));
+      case SHORTEN -> host.whileChanging(() -> set(true, self, this::shorten));
+      case REWRITE -> host.whileChanging(() -> rewrite(self));
       case OTHER_APPENDS -> host.writeAtHome(end(), newRecord(end()));
       case OTHER_SHORTENS -> shorten();
     }
@@ -111,8 +123,13 @@ final class ModelRace {
     return Math.max(reserved, host.file().length);
   }
 
+  private int nextValue() {
+    lastValue = lastValue % Byte.MAX_VALUE + 1;
+    return lastValue;
+  }
+
   private byte[] newRecord(long at) {
-    expected.put(at, ++lastValue);
+    expected.put(at, nextValue());
     return Arrays.copyOf(new byte[] {(byte) lastValue}, RECORD);
   }
 
@@ -126,7 +143,7 @@ final class ModelRace {
   }
 
   private void store(long at) {
-    int value = threads.random.nextBoolean() ? 0 : ++lastValue;
+    int value = threads.random.nextBoolean() ? 0 : nextValue();
     if (kernel.storeMapped(at, () -> expected.getOrDefault(at, 0), value)) {
       threads.note("stored " + value + " at " + at);
       expected.put(at, value);
@@ -174,19 +191,26 @@ final class ModelRace {
         });
   }
 
-  private void write() {
-    long at = end();
-    reserved = at + RECORD;
-    byte[] record = newRecord(at);
+  private void write(int records) {
+    long start = end();
+    byte[] all = new byte[records * RECORD];
+    reserved = start + all.length;
+    for (int at = 0; at < all.length; at += RECORD) {
+      all[at] = newRecord(start + at)[0];
+    }
     kernel.write(
-        at,
-        record,
+        start,
+        all,
         host.keeper::beforeCachedWrite,
         (write, answer) -> {
-          host.writeAtHome(at, record);
+          byte[] part =
+              Arrays.copyOfRange(all, (int) (write.offset() - start), (int) (write.end() - start));
+          host.writeAtHome(write.offset(), part);
           threads.preempt();
           host.keeper.answerCachedWrite(
-              write, () -> host.wroteThrough(at, record), () -> answer.accept(write.end()));
+              write,
+              () -> host.wroteThrough(write.offset(), part),
+              () -> answer.accept(write.end()));
         });
     reserved = 0;
   }

@@ -1,0 +1,44 @@
+package io.regionfs.data;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What was overwritten in a file since an earlier version. Appends do not count.
+ *
+ * @param version the present one, with a number for each part; empty if a home cannot tell
+ * @param ranges null if they are not known, as after one-sided writes
+ */
+public record Changes(List<Long> version, @Nullable List<Range> ranges) {
+  public static final Changes UNKNOWN = new Changes(List.of(), null);
+
+  /** Unlike 0, it makes a home keep the ranges of its writes from now on. */
+  private static final long NO_NUMBER = 1;
+
+  /** Offsets in the file. */
+  public record Range(long from, long to) {
+    public static final Range ALL = new Range(0, Long.MAX_VALUE);
+  }
+
+  /** The number of a version of one part; {@link #NO_NUMBER} for any other version. */
+  public static long numberOf(List<Long> version) {
+    return version.size() == 1 ? version.get(0) : NO_NUMBER;
+  }
+
+  /** Those of a file of several parts. */
+  static Changes sum(List<Changes> parts) {
+    List<Long> version = new ArrayList<>();
+    List<Range> ranges = new ArrayList<>();
+    boolean known = true;
+    for (Changes part : parts) {
+      version.addAll(part.version);
+      if (part.ranges == null) {
+        known = false;
+      } else {
+        ranges.addAll(part.ranges);
+      }
+    }
+    return version.size() < parts.size() ? UNKNOWN : new Changes(version, known ? ranges : null);
+  }
+}

@@ -1,0 +1,63 @@
+package io.regionfs.data;
+
+import com.google.protobuf.ByteString;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.proto.AskDigests;
+import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.HomeReply;
+import io.regionfs.proto.Ping;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Optional;
+
+/** The calls by which a host finds out which of its pages of another host's region are outdated. */
+final class RemoteChanges {
+  private RemoteChanges() {}
+
+  /** As {@link Region#changesSince}. A home of 0.7.0 tells only its version. */
+  static Changes since(RemoteRegion region, long version) {
+    HomeReply reply =
+        region.untilAnswered(
+            HomeCall.newBuilder().setStat(Ping.getDefaultInstance()).setChangesSince(version));
+    if (reply.getVersion() == 0) {
+      return Changes.UNKNOWN;
+    }
+    List<Long> bounds = reply.getChanged().getBoundsList();
+    List<Changes.Range> ranges = new ArrayList<>();
+    for (int i = 0; i + 1 < bounds.size(); i += 2) {
+      ranges.add(new Changes.Range(bounds.get(i), bounds.get(i + 1)));
+    }
+    boolean known = reply.hasChanged() || reply.getVersion() == version;
+    return new Changes(List.of(reply.getVersion()), known ? ranges : null);
+  }
+
+  /** As {@link Region#digests}. */
+  static Optional<long[]> digests(RemoteRegion region, long offset, int pageBytes, BitSet pages) {
+    AskDigests.Builder ask =
+        AskDigests.newBuilder()
+            .setOffset(offset)
+            .setPageBytes(pageBytes)
+            .setPages(ByteString.copyFrom(pages.toByteArray()));
+    HomeReply reply;
+    try {
+      reply =
+          region.untilAnswered(
+              HomeCall.newBuilder().setDigests(ask), (long) pages.cardinality() * pageBytes);
+    } catch (FsException e) {
+      // A home of 0.7.0 takes an unknown call of a read-only host for a change.
+      if (e.errno() == Errno.EOPNOTSUPP || e.errno() == Errno.EROFS) {
+        return Optional.empty();
+      }
+      throw e;
+    }
+    long[] digests = new long[pages.length()];
+    int page = pages.nextSetBit(0);
+    for (int i = 0; i < reply.getDigestsCount() && page >= 0; i++) {
+      digests[page] = reply.getDigests(i);
+      page = pages.nextSetBit(page + 1);
+    }
+    return Optional.of(digests);
+  }
+}

@@ -1,0 +1,65 @@
+"""mapping_costs.py PROGRAM HERE HOME THIRD: runs on the host of HERE. The three are one directory in three mounts."""
+import mmap
+import os
+import sys
+import time
+
+MIB = 1 << 20
+program, *directories = sys.argv[1:]
+here, home, third = (f'{directory}/{program}' for directory in directories)
+
+
+def on_the_wire(column):
+    with open('/proc/net/dev') as interfaces:
+        return sum(int(line.split()[column]) for line in interfaces if 'eth' in line)
+
+
+def create(size):
+    with open(home, 'wb') as file:
+        file.write(bytes(size))
+
+
+def scattered_stores():
+    """Each pattern changes every page, but leaves gaps."""
+    size = 4 * MIB
+    for pattern in b'\1\2\0\0', b'\3\0', b'\4' * 255 + b'\0', b'\5' + bytes(1023):
+        create(size)
+        data = pattern * (size // len(pattern))
+        with open(here, 'r+b') as file, mmap.mmap(file.fileno(), 0) as memory:
+            before = on_the_wire(9)
+            memory[:] = data
+            memory.flush()
+            sent = on_the_wire(9) - before
+        with open(third, 'rb') as file:
+            assert file.read() == data
+        print(f'a pattern of {len(pattern)}: {sent / size:.3f} times the bytes')
+        assert sent <= 1.25 * size
+        os.unlink(home)
+
+
+def small_writes():
+    """The reader touches all its pages, and asks for the file's attributes. The first write ends its lease."""
+    size, writes = 48 * MIB, 4
+    create(size)
+    for mode, access in ('rb', mmap.ACCESS_READ), ('r+b', mmap.ACCESS_WRITE):
+        for writer in home, third:
+            with open(here, mode) as file, mmap.mmap(file.fileno(), 0, access=access) as memory:
+                memory[::mmap.PAGESIZE]
+                before = on_the_wire(1)
+                for at in range(8, size, size // writes + 65536):
+                    value, deadline = memory[at] + 1, time.time() + 60
+                    descriptor = os.open(writer, os.O_WRONLY)
+                    os.pwrite(descriptor, bytes([value]), at)
+                    os.close(descriptor)
+                    while memory[at] != value:
+                        assert time.time() < deadline, 'a write does not show'
+                        time.sleep(0.01)
+                    os.fstat(file.fileno())
+                    memory[::mmap.PAGESIZE]
+                share = (on_the_wire(1) - before) / writes / size
+            print(f'{mode}, written at {writer}: {share:.2%} of the mapping for each write')
+            assert share <= 0.01
+    os.unlink(home)
+
+
+{'scattered_stores': scattered_stores, 'small_writes': small_writes}[program]()
