@@ -299,6 +299,13 @@ def mapping():
         "read_MB_per_s": scan["baseline_per_s"] * 1.048576}
 
 
+def arrays() -> None:
+    medians = {key: median_of(values.__getitem__) for key, values in loaded("arrays").items()}
+    tokens, dense = medians.pop("tokens"), medians.pop("dense")
+    figures["arrays_fill"] = {"ratio": tokens / dense, "at_least": 0.5, "MB_per_s": tokens, "dense_MB_per_s": dense}
+    figures.update({f"arrays_{key}": {"ms": median} for key, median in medians.items()})
+
+
 def transport():
     with open(path("transport.done")) as file:
         ways = file.read().split()
@@ -614,6 +621,8 @@ if os.path.exists(path("persist.done")):
     persist()
 if os.path.exists(path("objects.done")):
     objects()
+if there("arrays"):
+    arrays()
 if there("mapping.scan"):
     mapping()
 if there("transport.done"):

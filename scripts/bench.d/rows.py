@@ -44,6 +44,12 @@ WORKLOADS = {
     "turns": "2 hosts take 1,000 turns on one file under `flock`",
     "rewrite": "rewrite and `chmod` a remote file 1,000 times in a shared directory"}
 
+ARRAYS = {
+    "arrays_fill": "3 hosts fill a `numpy.memmap` with int32, throughput vs. bytes without zeros",
+    **{f"arrays_word_{name}_{place}": f"a remote mapping of {size} shows a word that {writer} has written"
+       for place, writer in (("home", "the home"), ("third", "a third host"))
+       for name, size in (("small", "1 MiB"), ("large", "1 GiB"))}}
+
 JOB_CLUSTERS = {
     "two": "2 hosts", "disk": "2 hosts, 3 metadata replicas on a disk", "eight": "8 hosts",
     "two_c2": "2 hosts, C2", "eight_c2": "8 hosts, C2"}
@@ -152,6 +158,7 @@ SECTIONS = (
         "random_read_4k": "random remote read of 4 KiB with `O_DIRECT`, time vs. a local read plus a bare RDMA read",
         "truncate_1TiB": "truncate a file to 1 TiB",
         "idle_node": "memory of an idle node"}),
+    Section("arrays", "Shared arrays", ARRAYS),
     Section("mapping", "Local files and mappings", {
         **{f"home_{kind}_{block}": f"{text.format(size)}, rate vs. tmpfs with huge pages"
            for kind, text in (("read", "local `pread` of {}"), ("write", "local `pwrite` of {}"),
@@ -245,7 +252,7 @@ ALWAYS_SHOWN = {
     "home_read_4k", "home_read_1m", "copies_write_4k", "copies_write_1m", "copies_create_small", "copies_unlink_small",
     "stripes_new", "stripes_read_link", "move", "read_during_move", "encrypted_calls", "encrypted_read_4k", "encrypted_read_1m",
     "persist_disk_large", "persist_bucket_small", "persist_memory", "objects_time", "objects_heap",
-    "bucket_large_first", "bucket_large_far", "shards_persist", "shards_load",
+    "bucket_large_first", "bucket_large_far", "shards_persist", "shards_load", *ARRAYS,
     "library_read_4k", "fail_over", "restart_planned", "requests_read_1", "requests_write_1", "requests_mixed_1", "up_1_host",
     *(f"{device}_read_{block}" for device in ("device", "siw", "rxe") for block in BLOCKS)}
 
