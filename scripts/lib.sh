@@ -163,8 +163,8 @@ use_own_s3_server() {
 # await_s3_server LOG
 await_s3_server() { wait_for 60 grep -q ^API: "$1" || fail "the S3 server does not start: $(cat "$1")"; }
 
-# use_debian_suite SUITE DIRECTORY: fetches package lists into the directory, and sets the caller's array 'options', with which
-# apt uses them. The machine's lists stay as they are.
+# use_debian_suite SUITE DIRECTORY [APT-OPTION...]: fetches package lists into the directory, and sets the caller's array 'options',
+# with which apt uses them. The machine's lists stay as they are.
 use_debian_suite() {
   local own=$2 mirror=${REGIONFS_DEBIAN_MIRROR:-}
   mkdir -p "$own/lists/partial" "$own/cache/archives/partial"
@@ -173,6 +173,6 @@ use_debian_suite() {
   printf 'Types: deb\nURIs: %s\nSuites: %s\nComponents: main\nSigned-By: %s\n' "$mirror" "$1" \
     /usr/share/keyrings/debian-archive-keyring.gpg >"$own/one.sources"
   options=(-o "Dir::Etc::SourceList=$own/one.sources" -o Dir::Etc::SourceParts=/dev/null -o Dir::State::status=/dev/null
-    -o "Dir::State::Lists=$own/lists" -o "Dir::Cache=$own/cache" -o APT::Sandbox::User=root -o Acquire::Languages=none)
+    -o "Dir::State::Lists=$own/lists" -o "Dir::Cache=$own/cache" -o APT::Sandbox::User=root -o Acquire::Languages=none "${@:3}")
   apt-get -qq "${options[@]}" update
 }

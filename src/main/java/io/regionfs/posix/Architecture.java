@@ -1,5 +1,7 @@
 package io.regionfs.posix;
 
+import io.regionfs.model.Block;
+
 /**
  * What differs between the processors that RegionFS runs on: numbers of system calls, some flags,
  * and one structure. Source: asm/unistd.h and asm/fcntl.h of Linux, epoll_ctl(2).
@@ -7,7 +9,9 @@ package io.regionfs.posix;
 public final class Architecture {
   private static final String NAME = System.getProperty("os.arch");
   private static final boolean ARM = NAME.equals("aarch64");
-  private static final int PAGE_BYTES = 4096;
+
+  /** Set by scripts/large-pages, which has to pass before larger pages are allowed. */
+  private static final boolean TRIES_LARGE_PAGES = Boolean.getBoolean("regionfs.test.largePages");
 
   /** Of struct epoll_event, which is packed on x86 only. */
   public static final int EPOLL_EVENT_BYTES = ARM ? 16 : 12;
@@ -25,10 +29,7 @@ public final class Architecture {
     return NAME;
   }
 
-  /**
-   * Why RegionFS does not run on this machine, and the cure; empty if it does. Hosts count memory,
-   * holes and the twins of mappings in pages, and must agree on their size.
-   */
+  /** Why RegionFS does not run on this machine, and the cure; empty if it does. */
   public static String refusal() {
     return refusal(NAME, KernelPage.BYTES);
   }
@@ -39,7 +40,7 @@ public final class Architecture {
           + name
           + ": use another machine";
     }
-    return pageBytes == PAGE_BYTES
+    return pageBytes == Block.BYTES || TRIES_LARGE_PAGES
         ? ""
         : "this kernel's pages have "
             + (pageBytes >> 10)
