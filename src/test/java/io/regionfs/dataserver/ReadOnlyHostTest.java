@@ -7,6 +7,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
+import io.regionfs.proto.AskDigests;
 import io.regionfs.proto.AskLoad;
 import io.regionfs.proto.Attached;
 import io.regionfs.proto.BeginPart;
@@ -162,6 +163,7 @@ class ReadOnlyHostTest {
             HomeCallSender.attach(1, false),
             HomeCallSender.to(1).setDescribe(Ping.getDefaultInstance()),
             HomeCallSender.to(1).setSeek(Seek.getDefaultInstance()),
+            HomeCallSender.to(1).setDigests(AskDigests.newBuilder().setPageBytes(4096)),
             HomeCallSender.to(1).setReturnLoan(1),
             HomeCallSender.to(1).setBorrow(Borrow.newBuilder().addInodes(1).setOpening(true)),
             HomeCallSender.to(1).setLoad(AskLoad.getDefaultInstance()),
