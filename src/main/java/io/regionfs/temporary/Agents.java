@@ -77,10 +77,11 @@ public final class Agents implements AutoCloseable {
             link.whenBroken(
                 reason -> {
                   if (wanted.getAsBoolean()) {
-                    reporter.say(
-                        host
-                            + " leaves, and tries to move its files to the other hosts: "
-                            + reason);
+                    String fate =
+                        launcher.jobOf(host).isEmpty()
+                            ? " leaves, and tries to move its files to the other hosts: "
+                            : " has lost its step, and with it the files that only this host had: ";
+                    reporter.say(host + fate + reason);
                   }
                 }));
   }
