@@ -5,7 +5,7 @@ import java.util.Arrays;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.LongStream;
 
 /**
@@ -17,7 +17,7 @@ final class ReadPages {
   private static final int GROUP_HEAP_BYTES = 640;
 
   private final TreeMap<Long, Group> groups = new TreeMap<>();
-  private final Semaphore room;
+  private final AtomicInteger room;
 
   private static final class Group {
     final long[] digests = new long[GROUP_PAGES];
@@ -27,12 +27,12 @@ final class ReadPages {
   }
 
   /** The groups that all files of a node may have: a sixteenth of the heap, up to 256 MiB. */
-  static Semaphore newRoom() {
-    return new Semaphore(
+  static AtomicInteger newRoom() {
+    return new AtomicInteger(
         (int) (Math.min(256 << 20, Runtime.getRuntime().maxMemory() / 16) / GROUP_HEAP_BYTES));
   }
 
-  ReadPages(Semaphore room) {
+  ReadPages(AtomicInteger room) {
     this.room = room;
   }
 
@@ -57,7 +57,7 @@ final class ReadPages {
         boolean wanted = digests[i] != PageDigest.NONE;
         group =
             groups.computeIfAbsent(
-                page / GROUP_PAGES, number -> wanted && room.tryAcquire() ? new Group() : null);
+                page / GROUP_PAGES, number -> wanted && tryTakeRoom() ? new Group() : null);
       }
       if (group != null) {
         group.digests[(int) (page % GROUP_PAGES)] = digests[i];
@@ -66,6 +66,10 @@ final class ReadPages {
       complete &= group != null && digests[i] != PageDigest.NONE;
     }
     return complete;
+  }
+
+  private boolean tryTakeRoom() {
+    return room.getAndUpdate(left -> Math.max(0, left - 1)) > 0;
   }
 
   /** As {@link Twins#forget}. A digest stays if a neighbour was given later, which does no harm. */
@@ -85,7 +89,7 @@ final class ReadPages {
       }
       if (to - from == GROUP_PAGES) {
         entries.remove();
-        room.release();
+        room.incrementAndGet();
       } else {
         Arrays.fill(entry.getValue().digests, from, to, PageDigest.NONE);
       }

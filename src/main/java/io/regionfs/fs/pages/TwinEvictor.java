@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -43,7 +43,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   private volatile @Nullable Consumer<InodePages> watch;
 
   /** Shared by the {@link ReadPages} of all files. */
-  final Semaphore roomForDigests = ReadPages.newRoom();
+  final AtomicInteger roomForDigests = ReadPages.newRoom();
 
   private volatile boolean warned;
   private volatile boolean refused;
