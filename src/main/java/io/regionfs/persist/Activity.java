@@ -47,6 +47,7 @@ final class Activity {
 
     Instant modified = Instant.MIN;
     Instant changed = Instant.MIN;
+    Instant appeared = Instant.MAX;
 
     /** Of its last writing. Neither is later than the look: another host's clock may be ahead. */
     Instant began = Instant.EPOCH;
@@ -70,6 +71,10 @@ final class Activity {
 
     boolean isAfter(Seen other) {
       return modified.isAfter(other.modified);
+    }
+
+    boolean wasRenamed() {
+      return changed.isAfter(modified);
     }
 
     boolean isLarge() {
@@ -147,6 +152,7 @@ final class Activity {
     one.mostBytes = Math.max(one.isLog && !one.wasTruncated ? 0 : one.mostBytes, one.size);
     one.modified = stat.modified();
     one.changed = stat.changed();
+    one.appeared = Collections.min(List.of(one.appeared, one.changed));
     boolean staysOpen = one.isOpen && !one.wasTruncated && rule.isPause(one.slowSince, now);
     one.isLog |= staysOpen && (!one.isLarge() || one.edits >= LOG_CHANGES);
     one.isLog = stat.isFile() && !one.isMarker && (one.isLog || one.rewrites >= LOG_CHANGES);

@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
@@ -47,9 +48,7 @@ record KnownVersions(Lineage lineage, Workers workers) {
         one -> one.version().equals(versions.getOrDefault(one.name(), one.version()));
     if (!manifest.files().stream().allMatch(isAsStored)) {
       String sums =
-          groups(manifest).stream()
-              .map(group -> sum(group, versions))
-              .collect(Collectors.joining(" "));
+          String.join(" ", groups(manifest).stream().map(one -> sum(one, versions)).toList());
       lineage.setVersions(newest.fingerprint() + " " + manifest.generation() + " " + sums);
     }
   }
@@ -100,12 +99,9 @@ record KnownVersions(Lineage lineage, Workers workers) {
   private static List<List<Manifest.Entry>> groups(Manifest manifest) {
     int most = manifest.files().size() / MOST_GROUPS + 1;
     List<List<Manifest.Entry>> groups = new ArrayList<>();
-    for (List<Manifest.Entry> similar :
-        manifest.files().stream()
-            .collect(
-                Collectors.groupingBy(
-                    entry -> entry.log() ? -1 : Long.numberOfLeadingZeros(entry.file().size())))
-            .values()) {
+    Function<Manifest.Entry, Integer> kind =
+        entry -> entry.log() ? -1 : Long.numberOfLeadingZeros(entry.file().size());
+    for (var similar : manifest.files().stream().collect(Collectors.groupingBy(kind)).values()) {
       int length = Math.min(most, similar.size() / Long.SIZE + 1);
       for (int at = 0; at < similar.size(); at += length) {
         groups.add(similar.subList(at, Math.min(similar.size(), at + length)));

@@ -87,9 +87,7 @@ final class Pass {
       Set<String> logs,
       List<Manifest.Entry> standIns) {}
 
-  /**
-   * @param stored files with the bytes of these entries are not sent
-   */
+  /** Files with the bytes of the stored entries are not sent. */
   Pass(Draft draft, List<Manifest.Entry> stored, Target target, Workers workers)
       throws IOException {
     this.name = Keys.newPass(draft.header.generation());

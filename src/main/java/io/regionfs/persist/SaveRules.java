@@ -48,13 +48,11 @@ record SaveRules(
       boolean hasNewSave,
       List<Seen> lacking) {}
 
-  /**
-   * @param hasSkipped whether a start has skipped a save since the last finished one
-   */
+  /** The argument says whether a start has skipped a save since the last finished one. */
   Verdict judge(boolean hasSkipped) {
     var markers = only(changes.names.values(), one -> one.isMarker && !isOpen(one));
     if (!markers.isEmpty()) {
-      return byMarker(Collections.max(markers, BY_TIME));
+      return byMarker(Collections.max(markers, BY_TIME), hasSkipped && job.isOrderly());
     }
     // A pattern that never matches must not cost the job all its saves.
     boolean isWrongPattern =
@@ -73,7 +71,7 @@ record SaveRules(
         QuietRule.NO_MARKER, changes.fresh, changes.addedWith(changes.fresh, start), List.of());
   }
 
-  private Verdict byMarker(Seen marker) {
+  private Verdict byMarker(Seen marker, boolean recurs) {
     String home = marker.directory;
     List<Seen> finished = new ArrayList<>(only(changes.fresh, one -> !one.isAfter(marker)));
     Set<String> directories = new HashSet<>(Set.of(home));
@@ -89,22 +87,24 @@ record SaveRules(
       }
     }
     late.addAll(changes.begunAfter(marker));
-    boolean isNew = changes.isFresh(marker) && isIntact(finished, late, home);
+    boolean isNew = changes.isFresh(marker) && isIntact(finished, late, home, recurs);
     finished.add(marker);
     List<Seen> save = isNew ? finished : List.of();
     if (late.isEmpty()) {
       return whole(QUIET, save);
     }
-    // A file whose directory has got no name since the marker was overwritten, not added.
-    var added = only(late, one -> !marker.isAfter(changes.names.getOrDefault(one.directory, one)));
+    // Names from before the marker stay, and so do files above the checkpoint's directory.
+    var added = new ArrayList<>(only(late, one -> one.appeared.isAfter(marker.modified)));
+    added.removeIf(one -> marker.isAfter(changes.names.getOrDefault(one.directory, one)));
+    if (finished.size() > 1 && only(finished, one -> one.directory.equals(home)).size() == 1) {
+      added.removeIf(one -> one.directory.equals(home));
+    }
     String reason = shown(late.get(0), "was newer than the last marker");
     return partial(reason, late, changes.addedWith(added, marker.modified), save);
   }
 
-  /**
-   * Whether the late files have left the finished save alone, whose marker is in this directory.
-   */
-  private boolean isIntact(List<Seen> finished, List<Seen> late, String home) {
+  /** Whether the late files have left the finished save alone. */
+  private boolean isIntact(List<Seen> finished, List<Seen> late, String home, boolean recurs) {
     Predicate<Seen> hasOtherMarker =
         one ->
             !isIn(home, one.directory)
@@ -113,7 +113,13 @@ record SaveRules(
     Set<String> spared = new HashSet<>();
     only(finished, one -> changes.isNew(one.name)).forEach(one -> spared.add(one.directory));
     only(overwritten, one -> one.wasTruncated).forEach(one -> spared.remove(one.directory));
-    return overwritten.isEmpty() || !spared.isEmpty();
+    // A job that renames its checkpoints overwrites other files. So does one that always ends so.
+    boolean renames = finished.stream().allMatch(Seen::wasRenamed);
+    boolean areOthers =
+        overwritten.stream()
+            .allMatch(
+                one -> (renames && !one.wasRenamed()) || (recurs && one.size == one.mostBytes));
+    return overwritten.isEmpty() || !spared.isEmpty() || (areOthers && !finished.isEmpty());
   }
 
   private Verdict byPause() {
@@ -163,7 +169,7 @@ record SaveRules(
   private boolean isFollowed(Seen last) {
     boolean isFollowed = last.mostBytes < Activity.TINY_BYTES;
     for (Seen one : only(changes.names.values(), any -> !any.isLog && changes.isFresh(any))) {
-      boolean isRenamed = one.changed.isAfter(one.modified) && !one.changed.isBefore(last.modified);
+      boolean isRenamed = one.wasRenamed() && !one.changed.isBefore(last.modified);
       boolean isLater = !one.isDirectory && one.size > 0 && one.isAfter(last);
       isFollowed |= isIn(last.name, one.name) ? isRenamed : isLater;
     }

@@ -18,7 +18,6 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.stream.Collectors;
 
 /**
  * Loads the bulk of a generation on the hosts where it was, several files at once and through their
@@ -115,9 +114,9 @@ final class SpreadLoad {
               ? loader.reserve(entry.file())
               : Optional.empty();
       if (empty.isPresent()) {
+        String home = MountAttributes.home(root, empty.get().path());
         byHome
-            .computeIfAbsent(
-                MountAttributes.home(root, empty.get().path()), any -> new ArrayList<>())
+            .computeIfAbsent(home, any -> new ArrayList<>())
             .add(new Reserved(entry, empty.get()));
       }
     }
@@ -125,13 +124,9 @@ final class SpreadLoad {
   }
 
   private static Mailbox.Order orderOf(List<Reserved> share) {
-    return Mailbox.Order.of(
-        "",
-        share.stream().map(Reserved::entry).toList(),
-        share.stream()
-            .collect(
-                Collectors.toMap(
-                    Reserved::name, file -> file.empty.inode(), (first, last) -> last)));
+    Map<String, Long> inodes = new HashMap<>();
+    share.forEach(file -> inodes.put(file.name(), file.empty.inode()));
+    return Mailbox.Order.of("", share.stream().map(Reserved::entry).toList(), inodes);
   }
 
   private void fill(List<Reserved> reserved, TreeLoader loader, Workers workers)

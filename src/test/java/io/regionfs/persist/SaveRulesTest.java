@@ -11,8 +11,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * One story for each rule. Its words are NAME for a large file, NAME. for a small one, NAME+ for
- * one that stays open, NAME/ for a directory, -NAME for a removal, !NAME for a loss, and a number
- * for so many seconds.
+ * one that stays open, NAME/ for a directory, >NAME for a large file that is renamed into place,
+ * -NAME for a removal, !NAME for a loss, and a number for so many seconds.
  */
 class SaveRulesTest {
   @ParameterizedTest
@@ -46,6 +46,12 @@ class SaveRulesTest {
           m | 1/a 1/b 1/m. pass -1/b pass pass                    | 1/a 1/b 1/m
           m | a m. pass x. a. SUCCEEDED                           | a m
           m | pass 1/a SUCCEEDED                                  | ''
+          # With a large file that changes only after the marker
+          m | db 1/a m. x. db SUCCEEDED                           | 1/a db m x
+          m | db 1 a m. x. db SUCCEEDED                           | a db m x
+          m | db >a m. pass x. >a m. db SUCCEEDED                 | a db m x
+          m | >a >b m. pass x. >a >b m. >a SUCCEEDED              | a b m
+          m | b a m. pass a m. b WARNED restart x. a m. b WARNED  | a b m x
           # With a marker that the job never writes
           m | pass 1/a WARNED restart 2/a WARNED restart 3/a WARNED | 2/a 3/a
           m | pass 1/a 1000 2/a WARNED                            | 1/a 2/a
@@ -77,7 +83,7 @@ class SaveRulesTest {
   }
 
   private static void tell(String word, ModelRuns runs) throws IOException {
-    String name = word.replaceAll("^[-!]|[.+/]$", "");
+    String name = word.replaceAll("^[-!>]|[.+/]$", "");
     if (word.equals("pass")) {
       runs.pass();
     } else if (word.equals("restart")) {
@@ -91,6 +97,9 @@ class SaveRulesTest {
       runs.directory.remove(name);
     } else if (word.startsWith("!")) {
       runs.lose(name);
+    } else if (word.startsWith(">")) {
+      runs.directory.write("tmp", 8 << 20, false);
+      runs.directory.rename("tmp", name);
     } else if (word.endsWith("/")) {
       runs.directory.mkdir(name);
     } else {
