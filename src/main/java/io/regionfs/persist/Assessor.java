@@ -1,5 +1,7 @@
 package io.regionfs.persist;
 
+import static java.util.stream.Collectors.toSet;
+
 import io.regionfs.archive.FileStatus;
 import java.io.IOException;
 import java.time.Duration;
@@ -85,18 +87,17 @@ final class Assessor {
     SaveRules state = verdict.state();
     Changes changes = state.changes();
     Saves next = changes.gone.isEmpty() ? saves : saves.withLastReplaced();
-    long fallback = 0;
-    if (verdict.stability().isWhole()) {
+    if (verdict.stability().isWhole() || verdict.hasNewSave()) {
       next = next.withFinished(generation, verdict.hasNewSave());
-    } else if (verdict.stability() == Stability.PARTIAL) {
-      next = verdict.hasNewSave() ? next.withFinished(generation, true) : next;
-      fallback = changes.saved.isEmpty() ? generation : next.last();
-    } else if (isLastWhole && !changes.saved.isEmpty() && !verdict.hasNewSave()) {
-
+    }
+    long fallback = 0;
+    Set<Instant> late = verdict.unfinished().stream().map(one -> one.modified).collect(toSet());
+    if (verdict.stability() == Stability.PARTIAL) {
+      boolean hasOthers = !rule.hasMarkers() && changes.fresh.size() > verdict.unfinished().size();
+      fallback = changes.saved.isEmpty() || hasOthers ? generation : next.last();
+    } else if (next.last() != generation && isLastWhole && !changes.saved.isEmpty()) {
       // The save may be finished. So it is given up only if it is the only one, and only once.
-      Set<Instant> others = new HashSet<>(witnessed);
-      changes.fresh.forEach(one -> others.remove(one.modified));
-      fallback = saves.skips() == 0 && others.isEmpty() ? saves.last() : 0;
+      fallback = saves.skips() == 0 && late.containsAll(witnessed) ? saves.last() : 0;
     }
     Duration work = rule.hasMarkers() ? Duration.ZERO : state.span(verdict.unfinished());
     return new Manifest.Assessment(

@@ -67,9 +67,7 @@ public final class History {
     Manifest.Assessment written = manifest.header().assessment();
     Saves saves = written == null ? null : written.saves();
     if (written != null && saves != null) {
-      return stabilityOf(manifest).isWhole()
-          ? saves.withFinished(manifest.generation(), !written.reason().isEmpty())
-          : saves;
+      return saves.withRaised(manifest.generation(), written, stabilityOf(manifest));
     }
     saves = Saves.NONE; // earlier releases have noted none
     for (long number : Generation.numbers(target).headSet(manifest.generation(), true)) {

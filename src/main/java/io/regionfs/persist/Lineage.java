@@ -99,8 +99,15 @@ final class Lineage implements AutoCloseable {
         || (manifest.isPresent() && has(ID + manifest.get().header().source(), ""));
   }
 
-  boolean isHalfLoaded() throws IOException {
-    return has(LOADED, UNFINISHED);
+  /** Throws if a load has not finished, unless its files are accepted as they are. */
+  void requireLoaded(boolean accepts) throws IOException {
+    if (has(LOADED, UNFINISHED)) {
+      if (!accepts) {
+        throw new RefusedException(
+            "a load into the directory has not finished: repeat it with --overwrite, or accept the files with 'regionfs persist --force'");
+      }
+      set(LOADED, "");
+    }
   }
 
   /** Returns false if the directory cannot have marks, so that it cannot be persisted either. */
@@ -121,10 +128,6 @@ final class Lineage implements AutoCloseable {
    */
   void finishLoad(Generation newest) throws IOException {
     set(LOADED, newest.fingerprint());
-  }
-
-  void forgetLoad() throws IOException {
-    set(LOADED, "");
   }
 
   private boolean has(String attribute, String text) throws IOException {

@@ -156,15 +156,12 @@ final class ManifestFormat {
 
   private static void putXattrs(JsonObject json, Map<String, byte[]> xattrs) {
     JsonArray all = new JsonArray();
-    xattrs.forEach(
-        (name, value) -> {
-          if (!Lineage.isMark(name)) {
-            JsonObject one = new JsonObject();
-            putBytes(one, "name", name);
-            putBytes(one, "value", new String(value, ISO_8859_1));
-            all.add(one);
-          }
-        });
+    for (var xattr : Changes.only(xattrs.entrySet(), any -> !Lineage.isMark(any.getKey()))) {
+      JsonObject one = new JsonObject();
+      putBytes(one, "name", xattr.getKey());
+      putBytes(one, "value", new String(xattr.getValue(), ISO_8859_1));
+      all.add(one);
+    }
     if (!all.isEmpty()) {
       json.add("xattrs", all);
     }

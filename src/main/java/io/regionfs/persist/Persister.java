@@ -258,18 +258,12 @@ public final class Persister implements AutoCloseable {
     if (evicting.isPresent()) {
       throw evicts(evicting.get());
     }
-    if (force && lineage.isHalfLoaded()) {
-      lineage.forgetLoad();
-    }
-    requireLoaded(lineage);
+    lineage.requireLoaded(force);
     long now = FilesAt.stat(lineage.directory(), "").filesystem();
     if (base.isPresent() && !force) {
       Generation newest = base.get();
-      boolean wasReplaced =
-          options.ownsMount
-              && now == filesystem
-              && known != null
-              && known.fingerprint().equals(newest.fingerprint());
+      boolean isKnown = known != null && known.fingerprint().equals(newest.fingerprint());
+      boolean wasReplaced = options.ownsMount && now == filesystem && isKnown;
       if (!wasReplaced && !lineage.hasWrittenOrLoaded(newest)) {
         throw new RefusedException(
             "%s: 'regionfs load' a generation first, choose another target, or displace its generations with 'regionfs persist --force'",
@@ -281,13 +275,6 @@ public final class Persister implements AutoCloseable {
       own = newest;
     }
     filesystem = now;
-  }
-
-  private static void requireLoaded(Lineage lineage) throws IOException {
-    if (lineage.isHalfLoaded()) {
-      throw new RefusedException(
-          "a load into the directory has not finished: repeat it with --overwrite, or accept the files with 'regionfs persist --force'");
-    }
   }
 
   private void requireWhole(TreeSnapshot snapshot, Optional<Manifest> base) throws IOException {
@@ -335,7 +322,7 @@ public final class Persister implements AutoCloseable {
     try (var snapshot =
             TreeSnapshot.take(root, options.excluded.withFiles(absent), policy, workers);
         MemoryGuard guard = new MemoryGuard(root, snapshot.files())) {
-      requireLoaded(lineage);
+      lineage.requireLoaded(false);
       Manifest.Header header = header(base, source, root, snapshot);
       requireWhole(snapshot, trusted);
       Stability state = Objects.requireNonNull(header.assessment()).stability();

@@ -134,13 +134,14 @@ record SaveRules(
     boolean isAlone = burst.size() == 1 && !isFollowed(last);
     List<Seen> cut = new ArrayList<>(only(burst, one -> isOpen(one) && !isMissing(one)));
     cut.addAll(only(missingOf(fresh), one -> one.isOpen || (one == last && isAlone)));
-    boolean hasEnded = job.isOrderly() || (job == JobState.FAILED && isFollowed(last));
+    boolean mayHaveEnded = job == JobState.FAILED && fresh.stream().noneMatch(this::isMissing);
+    boolean hasEnded = job.isOrderly() || (mayHaveEnded && isFollowed(last));
     if (cut.isEmpty()
         && (hasEnded || burst.stream().allMatch(one -> rule.isPause(one.ended, now)))) {
       return whole(calm, fresh);
     }
     Set<Seen> save = new LinkedHashSet<>(cut.isEmpty() ? List.of(last) : cut);
-    if (save.stream().anyMatch(one -> !changes.isNew(one.name))) {
+    if (burst.stream().anyMatch(one -> !changes.isNew(one.name))) {
       save.addAll(only(fresh, one -> !changes.isNew(one.name)));
       if (burst.size() == save.size() + 1) {
         save.addAll(only(burst, one -> !one.began.isAfter(last.began))); // "last" is its copy
@@ -153,16 +154,20 @@ record SaveRules(
     }
     List<Seen> late = List.copyOf(save);
     List<Seen> before = only(fresh, one -> !save.contains(one));
-    if (cut.isEmpty()) {
-      String reason = shown(last, "had just changed");
-      return new Verdict(this, RECENT, reason, late, Set.of(), !before.isEmpty(), missingOf(fresh));
-    }
     Instant after =
         before.isEmpty()
             ? start(late).minus(rule.time())
             : Collections.max(before, BY_TIME).modified;
+    Set<String> added = changes.addedWith(late, after);
+    List<Seen> earlier = Set.copyOf(burst).containsAll(before) ? List.of() : before;
+    if (cut.isEmpty()) {
+      String reason = shown(last, "had just changed");
+      var lacking = missingOf(missingOf(fresh).isEmpty() ? before : fresh);
+      boolean isNew = !earlier.isEmpty();
+      return new Verdict(this, RECENT, reason, late, isNew ? added : Set.of(), isNew, lacking);
+    }
     String how = isMissing(cut.get(0)) ? "could not be read" : "was being written";
-    return partial(shown(cut.get(0), how), late, changes.addedWith(late, after), before);
+    return partial(shown(cut.get(0), how), late, added, missing.isEmpty() ? earlier : before);
   }
 
   /** Whether the job has lived on after this write: it has renamed the file, or written another. */

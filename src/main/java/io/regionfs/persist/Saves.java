@@ -10,7 +10,7 @@ import java.util.List;
  * @param previous the same for the save before
  * @param replaced the last one with a finished file that the job has since removed or overwritten
  * @param skipped at most two that a start has not loaded
- * @param skips how many starts have skipped one since the last finished save
+ * @param skips how many starts have met an unfinished save since the last finished one
  */
 record Saves(long last, long previous, long replaced, List<Long> skipped, int skips) {
   static final Saves NONE = new Saves(0, 0, 0, List.of(), 0);
@@ -19,6 +19,14 @@ record Saves(long last, long previous, long replaced, List<Long> skipped, int sk
     return isNew && generation != last
         ? new Saves(generation, last, replaced, skipped, 0)
         : new Saves(generation, previous, replaced, skipped, skips);
+  }
+
+  /** A save that counts only because a job has loaded it is no ground for skipping the next. */
+  Saves withRaised(long generation, Manifest.Assessment written, Stability now) {
+    boolean wasInDoubt = !written.reason().isEmpty();
+    Saves next = now.isWhole() ? withFinished(generation, wasInDoubt) : this;
+    int doubts = wasInDoubt && now == Stability.FINAL ? 1 : next.skips;
+    return new Saves(next.last, next.previous, replaced, skipped, doubts);
   }
 
   Saves withLastReplaced() {

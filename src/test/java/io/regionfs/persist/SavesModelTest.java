@@ -73,6 +73,9 @@ class SavesModelTest {
     boolean gaveUp;
     long skipped;
 
+    /** Without a marker or a directory, the closed files of half a save count as a save. */
+    boolean hasTakenHalf;
+
     Trial(ModelJob job, Random random, Workers workers) throws IOException {
       this.job = job;
       this.random = random;
@@ -147,13 +150,17 @@ class SavesModelTest {
       }
       assertThat(kept.stream().flatMapToInt(job::savesIn))
           .as("the last two saves stay: %s", story)
-          .containsAll(stored.tailSet(0, false).descendingSet().stream().limit(2).toList());
+          .containsAll(
+              stored.tailSet(0, false).descendingSet().stream()
+                  .limit(hasTakenHalf ? 1 : 2)
+                  .toList());
 
       Restore chosen = runs.restart();
       Manifest newest = kept.get(kept.size() - 1);
       int before = resumed;
       int best = stored.last();
       resumed = job.lastIn(chosen.manifest());
+      boolean isSameChoice = skipped == newest.generation(); // the run has had no pass
       skipped = chosen.skips() ? newest.generation() : skipped;
       story.append(
           "\nresumes from save %d of generation %d"
@@ -168,6 +175,8 @@ class SavesModelTest {
                         && entry.file().name().contains("shard")
                         && (entry.checksum() > best
                             || (entry.checksum() == 0 && job.layout != ModelJob.Layout.IN_PLACE)));
+      } else if (isSameChoice) {
+        assertThat(resumed).as("%s", story).isEqualTo(before);
       } else if (resumed < job.lastIn(newest)) {
         assertThat(resumed).as("never from nothing: %s", story).isPositive();
         assertThat(job.finishedAt.keySet())
@@ -183,6 +192,13 @@ class SavesModelTest {
             .isTrue();
         assertThat(gaveUp && resumed == before).as("no progress twice: %s", story).isFalse();
       }
+      if (job.layout != ModelJob.Layout.IN_PLACE) {
+        assertThat(resumed).as("never further back: %s", story).isGreaterThanOrEqualTo(before);
+      }
+      hasTakenHalf =
+          !hasMarker
+              && job.layout == ModelJob.Layout.FLAT
+              && chosen.manifest().files().stream().anyMatch(entry -> entry.checksum() > resumed);
       gaveUp = resumed < job.lastIn(newest);
       stored.removeIf(save -> save > resumed);
       job.finishedAt.keySet().removeIf(save -> save > resumed);
