@@ -11,6 +11,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -181,18 +182,20 @@ abstract class TargetContract extends PersistFixture {
     write("kept-0", LARGE);
     rotate(0);
     persist();
+    Map<Long, Map<String, Long>> states = new HashMap<>();
     int step = 0;
     for (boolean crashed = true; crashed; step++) {
-      Map<String, Long> before = contents(tree);
+      states.put(Generation.numbers(target).last(), contents(tree));
       rotate(2 * step + 1);
       try (Persister persister = new Persister(tree, failing, keeping(1))) {
         stepsLeft.set(step);
         boolean finished = catchThrowable(() -> persister.persist(new Progress())) == null;
         crashed = stepsLeft.getAndSet(Integer.MAX_VALUE) < 0;
         for (long number : Generation.numbers(target)) {
+          states.putIfAbsent(number, contents(tree));
           assertThat(contents(load(number)))
               .as("seed %d, step %d", seed, step)
-              .isIn(before, contents(tree));
+              .isEqualTo(states.get(number));
         }
         if (finished || !crashed) {
           assertRestorable();
