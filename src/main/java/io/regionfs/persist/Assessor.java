@@ -7,11 +7,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** Gives each state of one directory its {@link Manifest.Assessment}. For one thread at a time. */
@@ -20,7 +21,7 @@ final class Assessor {
   private final QuietRule rule;
 
   /** The times of closed files that looks have seen. One that is gone shows a further save. */
-  private final Set<Instant> witnessed = new HashSet<>();
+  private final NavigableSet<Instant> witnessed = new TreeSet<>();
 
   private Saves saves = Saves.NONE;
   private List<Manifest.Entry> lastSave = List.of();
@@ -80,19 +81,20 @@ final class Assessor {
     Changes.only(changes.fresh, one -> !one.isOpen).forEach(one -> witnessed.add(one.modified));
     boolean runs = now.isBefore(ended);
     return new SaveRules(changes, missing, rule, runs ? JobState.RUNNING : job, runs ? now : ended)
-        .judge(saves.skips() > 0);
+        .judge(saves.skips() > 0, witnessed);
   }
 
   Manifest.Assessment assess(SaveRules.Verdict verdict, long generation) {
     SaveRules state = verdict.state();
+    Stability stability = verdict.stability();
     Changes changes = state.changes();
     Saves next = changes.gone.isEmpty() ? saves : saves.withLastReplaced();
-    if (verdict.stability().isWhole() || verdict.hasNewSave()) {
+    if (stability.isWhole() || verdict.hasNewSave()) {
       next = next.withFinished(generation, verdict.hasNewSave());
     }
     long fallback = 0;
     Set<Instant> late = verdict.unfinished().stream().map(one -> one.modified).collect(toSet());
-    if (verdict.stability() == Stability.PARTIAL) {
+    if (stability == Stability.PARTIAL) {
       boolean hasOthers = !rule.hasMarkers() && changes.fresh.size() > verdict.unfinished().size();
       fallback = changes.saved.isEmpty() || hasOthers ? generation : next.last();
     } else if (next.last() != generation && isLastWhole && !changes.saved.isEmpty()) {
@@ -100,13 +102,8 @@ final class Assessor {
       fallback = saves.skips() == 0 && late.containsAll(witnessed) ? saves.last() : 0;
     }
     Duration work = rule.hasMarkers() ? Duration.ZERO : state.span(verdict.unfinished());
+    Instant now = state.now();
     return new Manifest.Assessment(
-        verdict.stability(),
-        verdict.reason(),
-        state.now().minus(work),
-        state.now(),
-        fallback,
-        verdict.added(),
-        next);
+        stability, verdict.reason(), now.minus(work), now, fallback, verdict.added(), next);
   }
 }

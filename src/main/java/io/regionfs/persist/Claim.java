@@ -92,7 +92,11 @@ public final class Claim implements AutoCloseable {
 
   private void answer() {
     try {
-      object(keys(), "");
+      Set<String> keys = keys();
+      if (!keys.isEmpty() && !keys.contains(own) && !timer.isShutdown()) {
+        announce(); // a newcomer has taken this process for dead
+      }
+      object(keys, "");
     } catch (IOException e) {
       return; // the passes report a target that fails
     }

@@ -19,6 +19,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Set;
 import java.util.function.Predicate;
 
@@ -48,19 +49,20 @@ record SaveRules(
       boolean hasNewSave,
       List<Seen> lacking) {}
 
-  /** The argument says whether a start has skipped a save since the last finished one. */
-  Verdict judge(boolean hasSkipped) {
+  /**
+   * Since the last finished save, a start may have skipped one, and files were closed at these
+   * times.
+   */
+  Verdict judge(boolean hasSkipped, NavigableSet<Instant> closed) {
     var markers = only(changes.names.values(), one -> one.isMarker && !isOpen(one));
     if (!markers.isEmpty()) {
       return byMarker(Collections.max(markers, BY_TIME), hasSkipped && job.isOrderly());
     }
     // A pattern that never matches must not cost the job all its saves.
-    boolean isWrongPattern =
-        changes.saved.stream().noneMatch(file -> rule.markers().matches(file.name()))
-            && (!changes.saved.isEmpty()
-                || (hasSkipped && job.isOrderly())
-                || span(changes.fresh).compareTo(LONGEST_SAVE) > 0);
-    if (!rule.hasMarkers() || isWrongPattern) {
+    boolean lasts = !closed.isEmpty() && closed.first().plus(LONGEST_SAVE).isBefore(closed.last());
+    boolean recurs = hasSkipped && (job.isOrderly() || closed.lower(now.minusSeconds(60)) != null);
+    boolean hasMatched = changes.saved.stream().anyMatch(one -> rule.markers().matches(one.name()));
+    if (!rule.hasMarkers() || (!hasMatched && (!changes.saved.isEmpty() || lasts || recurs))) {
       return byPause();
     }
     if (changes.fresh.isEmpty() && changes.saved.isEmpty()) {

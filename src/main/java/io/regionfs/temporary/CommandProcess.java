@@ -41,6 +41,7 @@ public final class CommandProcess {
   private final AtomicInteger ctrlCs = new AtomicInteger();
   private volatile @Nullable SpawnedProcess running;
   private boolean wasSignalled;
+  private boolean wasKilled;
 
   /**
    * From now on SIGUSR1 and SIGUSR2 are for the command, and do nothing while there is none.
@@ -58,6 +59,11 @@ public final class CommandProcess {
   /** Whether a signal to this process has ended the command. */
   public boolean wasSignalled() {
     return wasSignalled;
+  }
+
+  /** Whether a process of the command has outlasted its time, whatever the exit code says. */
+  public boolean wasKilled() {
+    return wasKilled;
   }
 
   private void onSigint() {
@@ -133,6 +139,7 @@ public final class CommandProcess {
     if (all.get().isEmpty()) {
       return;
     }
+    wasKilled = true;
     reporter.say(
         jobEnd.hasBegun()
             ? "killing the command, because Slurm's KillWait is running out"

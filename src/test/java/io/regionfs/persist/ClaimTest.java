@@ -3,6 +3,7 @@ package io.regionfs.persist;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.testing.Polling;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
@@ -12,6 +13,7 @@ class ClaimTest extends PersistFixture {
 
   @Test
   void aLiveWriterSharesItsTargetOnlyWithItsOwnDirectory() throws Exception {
+    target = new HeapTarget();
     try (Claim first = new Claim(target, tree, SHORT);
         Claim other = new Claim(target, top, Claim.PATIENCE);
         Claim same = new Claim(target, tree, Claim.PATIENCE)) {
@@ -21,7 +23,18 @@ class ClaimTest extends PersistFixture {
           .hasMessageContainingAll("another job", "process " + ProcessHandle.current().pid());
       same.requireFree(any -> {});
     }
-    assertThat(target.list(Keys.PLANS)).isEmpty();
+    // An objection may cross the leaving of its newcomer.
+    assertThat(target.list(Keys.PLANS).keySet()).allMatch(key -> key.endsWith(".refused"));
+  }
+
+  @Test
+  void aWriterThatWasTakenForDeadClaimsAgain() throws Exception {
+    target = new HeapTarget();
+    try (Claim stalled = new Claim(target, tree, SHORT)) {
+      target.create(Keys.PLANS + "other", new byte[0]);
+      stalled.hold();
+      Polling.await("its key", () -> target.list(Keys.PLANS).toString().contains("writer-"));
+    }
   }
 
   @Test

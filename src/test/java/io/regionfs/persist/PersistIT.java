@@ -222,6 +222,19 @@ class PersistIT {
   }
 
   @Test
+  @Tag("full")
+  void aSaveThatRunHasKilledIsInDoubtWhateverItsScriptReturns() throws Exception {
+    String job =
+        """
+        regionfs run /tmp/m --hosts gpu01 --memory 32M --persist ck=saved --persist-quiet-time 1h --grace 1s -- sh -c '
+          (trap "" TERM; seq 400000; kill $PPID; exec sleep 600) >/tmp/m/ck/shard & wait'""";
+    try (SshHosts hosts = new SshHosts(1)) {
+      assertThat(hosts.on("gpu01", job).err())
+          .containsSubsequence("killing the command", "1 file", "; recent");
+    }
+  }
+
+  @Test
   void readOnlyDirectoriesNeedNoPrivilege() throws Exception {
     String script =
         """

@@ -55,6 +55,8 @@ class SaveRulesTest {
           # With a marker that the job never writes
           m | pass 1/a WARNED restart 2/a WARNED restart 3/a WARNED | 2/a 3/a
           m | pass 1/a 1000 2/a WARNED                            | 1/a 2/a
+          m | pass a 1000 a 9 FAILED                              | a
+          m | pass a 99 FAILED restart b 99 FAILED                | b
           # Lost files
           m | 1/a m. pass 2/x/rng. 60 2/y/a m. !2/x/rng pass      | 1/a m
           m | 1/a m. pass 2/rng. 2/a m. !2/rng pass 3/a m. -2 pass | 1/a 3/a m

@@ -43,7 +43,7 @@ import picocli.CommandLine.Model.CommandSpec;
  */
 final class PersistedDirectories implements AutoCloseable {
   /** The exit code of a shell or srun whose program has got SIGKILL. */
-  private static final int KILLED = 128 + 9;
+  static final int KILLED = 128 + 9;
 
   private static final int MOST_NAMED = 5;
 

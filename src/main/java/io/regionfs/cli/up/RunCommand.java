@@ -223,7 +223,8 @@ public final class RunCommand implements Callable<Integer> {
             cluster.plan().hosts());
     running.set(false);
     persisted.onCommandEnded(
-        exitCode, () -> process.wasSignalled() || jobEnd.wasWarned(agents, cluster.hosts()));
+        process.wasKilled() ? PersistedDirectories.KILLED : exitCode,
+        () -> process.wasSignalled() || jobEnd.wasWarned(agents, cluster.hosts()));
     boolean requeues = requeue && jobEnd.wasWarned(agents, cluster.hosts());
     boolean succeeded = true;
     if (jobEnd.hasBegun() && !cluster.plan().job().isEmpty()) {
