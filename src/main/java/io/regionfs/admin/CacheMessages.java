@@ -17,6 +17,7 @@ public final class CacheMessages {
    * @param share true: only the modes and ACLs within the origin decide who may read the cache
    * @param bucket null for a directory
    * @param keepLinks true: links that lead out of the origin stay links
+   * @param originInode as the command sees it, which may run in a container
    */
   public record Add(
       long directory,
@@ -24,7 +25,8 @@ public final class CacheMessages {
       @Nullable Long user,
       @Nullable Boolean share,
       @Nullable BucketAccess bucket,
-      @Nullable Boolean keepLinks)
+      @Nullable Boolean keepLinks,
+      @Nullable Long originInode)
       implements Json.Sparse {
     public Add(
         long directory,
@@ -32,7 +34,7 @@ public final class CacheMessages {
         @Nullable Long user,
         @Nullable Boolean share,
         @Nullable BucketAccess bucket) {
-      this(directory, origin, user, share, bucket, null);
+      this(directory, origin, user, share, bucket, null, null);
     }
   }
 

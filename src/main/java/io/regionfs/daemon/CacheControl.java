@@ -24,6 +24,9 @@ import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.ListedCache;
 import io.regionfs.threads.Environment;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -50,7 +53,22 @@ public record CacheControl(
   private static final int ASKED_AT_ONCE = 32;
 
   ControlCommand.Empty add(CacheMessages.Add request) {
+    if (isOtherDirectory(request)) {
+      throw new CommandException(
+          request.origin()
+              + " is another directory for the node than for this command, as in a container: give a path that is the same on the host");
+    }
     return add(request, reader(request.user()));
+  }
+
+  private static boolean isOtherDirectory(CacheMessages.Add request) {
+    try {
+      Long meant = request.originInode();
+      return meant != null
+          && !meant.equals(Files.getAttribute(Path.of(request.origin()), "unix:ino"));
+    } catch (IOException e) {
+      return false; // the import says why, with the rights of the origin's reader
+    }
   }
 
   ControlCommand.Empty add(CacheMessages.Add request, Credentials reader) {

@@ -126,6 +126,7 @@ class SiteIT {
           cat >container <<'END'
           mount -t tmpfs none /run; mkdir /run/data; mount --bind /mnt/r/sub /run/data; mount -t tmpfs none /mnt
           regionfs status; regionfs region /run/data/file; regionfs restart /run/data || echo refused
+          regionfs balance /run/data || :; mount --bind /etc /opt; regionfs cache add /opt /run/data/cache || :
           END
           as guest sh -ec 'regionfs up /mnt/r --hosts gpu01 --memory 32M -o allow_other; mkdir /mnt/r/sub; echo kept >/mnt/r/sub/file'
           export -f as; unshare -mpf --mount-proc bash -c 'as guest unshare -rmn sh -e ../container'
@@ -136,6 +137,7 @@ class SiteIT {
           as guest regionfs down /mnt/r --hosts gpu01 --stage-out results""");
       assertThat(said)
           .contains("All is well", "outside of any container", "Operation not permitted")
+          .contains("only a part of the filesystem", "/opt is another directory for the node")
           .doesNotContainPattern("unmarked .*(1234|gpu01)\\.");
       assertThat(hosts.shared.resolve("guest/results/sub/file")).hasContent("kept");
       hosts.awaitNoTraces();

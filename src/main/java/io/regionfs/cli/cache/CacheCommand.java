@@ -132,6 +132,7 @@ public final class CacheCommand implements Runnable {
       throw new CommandException(origin + " is not a directory");
     }
     boolean existed = Files.exists(directory);
+    Long originInode = (Long) Files.getAttribute(real, "unix:ino");
     Long uid = user == null ? null : numberOf(user);
     MountedPath top =
         begin(
@@ -143,7 +144,8 @@ public final class CacheCommand implements Runnable {
                     uid,
                     share ? true : null,
                     null,
-                    keepLinks ? true : null));
+                    keepLinks ? true : null,
+                    originInode));
     CacheRefresh refresh = new CacheRefresh(commandLine(), top);
     CacheMessages.Import done = refresh.await();
     if (keepLinks

@@ -27,6 +27,17 @@ public final class ChosenMount {
     return directory == null ? only(running) : at(running, directory);
   }
 
+  /** As {@link #of}, for a command that must see all files of the cluster. */
+  public static RunningMounts.Entry whole(@Nullable Path directory) {
+    RunningMounts.Entry node = of(directory);
+    if (MountTable.rootOf(node.mountPoint()).getNameCount() > 0) {
+      throw new CommandException(
+          node.mountPoint()
+              + " shows only a part of the filesystem: run this outside of the container");
+    }
+    return node;
+  }
+
   public static RunningMounts.Entry at(RunningMounts running, Path directory) {
     Path mountPoint = Directories.mountPoint(directory, MountTable.now());
     MountedNodes nodes = new MountedNodes(running);

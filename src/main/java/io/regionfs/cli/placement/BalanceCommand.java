@@ -41,7 +41,7 @@ public final class BalanceCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    MountedPath root = MountedPath.ofDirectory(ChosenMount.of(directory).mountPoint());
+    MountedPath root = MountedPath.ofDirectory(ChosenMount.whole(directory).mountPoint());
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
     MoveOutcome outcome = Balancer.run(root.tree(), err);
     json.print(outcome, out -> out.println(outcome.summary() + " moved"));

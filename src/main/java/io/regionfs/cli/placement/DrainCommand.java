@@ -56,7 +56,7 @@ public final class DrainCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws InterruptedException {
-    RunningMounts.Entry node = ChosenMount.of(directory);
+    RunningMounts.Entry node = ChosenMount.whole(directory);
     host = HostNames.of(host, node);
     HostDrain drain = new HostDrain(new MountedPath(node, node.mountPoint()).tree(), host);
     CommandSpec command = Objects.requireNonNull(spec);

@@ -234,6 +234,9 @@ public record WorkDirectory(Path path) {
 
   /** This user's other work directories on the same host. */
   List<WorkDirectory> siblings() throws IOException {
+    if (!Files.isReadable(path.resolveSibling(""))) {
+      return List.of(); // hardened hosts let nobody list /tmp
+    }
     return new WorkDirectory(path.resolveSibling(""))
         .entries("regionfs-up-" + user() + "-*").stream()
             .filter(other -> !other.equals(path))
