@@ -126,7 +126,7 @@ class SiteIT {
           cat >container <<'END'
           mount -t tmpfs none /run; mkdir /run/data; mount --bind /mnt/r/sub /run/data; mount -t tmpfs none /mnt
           regionfs status; regionfs region /run/data/file; regionfs restart /run/data || echo refused
-          regionfs balance /run/data || :; mount --bind /etc /opt; regionfs cache add /opt /run/data/cache || :
+          regionfs balance /run/data || :; mount -t tmpfs none /opt; regionfs cache add /opt /run/data/cache || :
           END
           as guest sh -ec 'regionfs up /mnt/r --hosts gpu01 --memory 32M -o allow_other; mkdir /mnt/r/sub; echo kept >/mnt/r/sub/file'
           export -f as; unshare -mpf --mount-proc bash -c 'as guest unshare -rmn sh -e ../container'
