@@ -1,4 +1,5 @@
 """mapping_costs.py PROGRAM HERE HOME THIRD: runs on the host of HERE. The three are one directory in three mounts."""
+import contextlib
 import mmap
 import os
 import sys
@@ -62,4 +63,25 @@ def small_writes():
     os.unlink(home)
 
 
-{'scattered_stores': scattered_stores, 'small_writes': small_writes}[program]()
+def sent_after_a_write():
+    """Only mappings keep their pages when a lease ends. A descriptor that sends must not, even beside a mapping."""
+    size = 4 * MIB
+    out, into = os.pipe()
+    for beside_a_mapping in [False, True] * 3:
+        create(size)
+        time.sleep(0.5)  # until the service has heard of the close, opens are not cached
+        with contextlib.ExitStack() as stack:
+            if beside_a_mapping:
+                mapped = stack.enter_context(open(here, 'rb'))
+                stack.enter_context(mmap.mmap(mapped.fileno(), 0, access=mmap.ACCESS_READ))[::mmap.PAGESIZE]
+            sender = stack.enter_context(open(here, 'rb'))
+            sender.read()
+            descriptor = os.open(home, os.O_WRONLY)
+            os.pwrite(descriptor, b'new', 0)
+            os.close(descriptor)
+            os.sendfile(into, sender.fileno(), 0, 3)
+            assert os.read(out, 3) == b'new', f'beside a mapping: {beside_a_mapping}'
+        os.unlink(home)
+
+
+globals()[program]()

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.OptionalInt;
+import java.util.OptionalLong;
 
 /**
  * What /proc says about processes. Short commands need nothing else from the system, and start in
@@ -63,6 +64,19 @@ public final class Processes {
   /** The process of a thread; 0 if there is none. */
   public static int processOf(int thread) {
     return status(Integer.toString(thread), "Tgid:").orElse(0);
+  }
+
+  /** The bytes of files that are present in a process's mappings. Any user may read this. */
+  public static OptionalLong mappedFileBytes(int thread) {
+    try {
+      return read(Integer.toString(thread), "status")
+          .lines()
+          .filter(line -> line.startsWith("RssFile:"))
+          .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")) << 10)
+          .findFirst();
+    } catch (IOException e) {
+      return OptionalLong.empty();
+    }
   }
 
   /** As getuid(2). */

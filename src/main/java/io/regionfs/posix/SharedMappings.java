@@ -8,6 +8,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
+import java.util.OptionalLong;
 
 /**
  * Looks through the shared mappings of another process.
@@ -43,23 +44,23 @@ public final class SharedMappings {
   }
 
   /**
-   * Whether the process has a mapping of the file, which may also be private, or hides its
-   * mappings. This works on all kernels, but reads the whole list. Source: proc_pid_maps(5).
+   * How many mappings of the file the process has, shared or private; empty if it hides them. This
+   * works on all kernels, but reads the whole list. Source: proc_pid_maps(5).
    */
-  public static boolean isListedOrHidden(int thread, int major, int minor, long inode) {
+  public static OptionalLong count(int thread, int major, int minor, long inode) {
     String file = String.format(Locale.ROOT, " %02x:%02x %d ", major, minor, inode);
-    return Inspections.BRIEF.of(thread, () -> hasLineWith(thread, file), false);
+    return Inspections.BRIEF.of(thread, () -> countLinesWith(thread, file), OptionalLong.of(0));
   }
 
-  private static boolean hasLineWith(int thread, String text) {
+  private static OptionalLong countLinesWith(int thread, String text) {
     try (BufferedReader maps =
         Files.newBufferedReader(
             Path.of("/proc/" + thread + "/maps"), StandardCharsets.ISO_8859_1)) {
-      return maps.lines().anyMatch(line -> line.contains(text));
+      return OptionalLong.of(maps.lines().filter(line -> line.contains(text)).count());
     } catch (AccessDeniedException e) {
-      return true;
+      return OptionalLong.empty();
     } catch (IOException | UncheckedIOException e) {
-      return false; // the thread has ended
+      return OptionalLong.of(0); // the thread has ended
     }
   }
 

@@ -46,6 +46,20 @@ class MappingCostsIT extends SharedCluster {
   }
 
   @Test
+  void sendfileShowsTheFirstWriteAfterALease() throws Exception {
+    cluster
+        .exec(
+            2,
+            "python3",
+            PROGRAM,
+            "sent_after_a_write",
+            cluster.mnt(2),
+            cluster.mnt(1),
+            cluster.mnt(3))
+        .succeeded();
+  }
+
+  @Test
   void aHomeWithFewAddressesLendsMoreFilesThanItCanMap() throws Exception {
     cluster.restartBehind(3, "env", "REGIONFS_JAVA_OPTS=-Xmx1g", "prlimit", "--as=" + (8L << 30));
     cluster

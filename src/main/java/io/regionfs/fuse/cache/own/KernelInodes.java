@@ -6,6 +6,7 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.SharedMappings;
 import java.nio.file.Path;
+import java.util.OptionalLong;
 
 /**
  * Reaches inodes of this node's own mount from the side of programs, for what no FUSE message can
@@ -93,9 +94,8 @@ public final class KernelInodes {
     return SharedMappings.mayInclude(thread, (int) device, (int) (device >>> 32), inode.value());
   }
 
-  /** Whether the thread's process has any mapping of the inode, or hides its mappings. */
-  public boolean seemsMappedBy(int thread, InodeId inode) {
-    return SharedMappings.isListedOrHidden(
-        thread, (int) device, (int) (device >>> 32), inode.value());
+  /** See {@link SharedMappings#count}. */
+  public OptionalLong countMappingsBy(int thread, InodeId inode) {
+    return SharedMappings.count(thread, (int) device, (int) (device >>> 32), inode.value());
   }
 }

@@ -9,6 +9,8 @@ import io.regionfs.model.InodeId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +30,9 @@ final class CachedFile {
 
   /** The requests in {@link CachedFiles#whileChanging}. */
   final AtomicInteger changes = new AtomicInteger();
+
+  /** One for each cached descriptor. */
+  final Set<MappingEvidence> evidence = ConcurrentHashMap.newKeySet(1);
 
   /** The small reads since the pages became current. */
   final AtomicInteger misses = new AtomicInteger();
@@ -136,11 +141,6 @@ final class CachedFile {
   /** The threads that have opened or locked the file; empty if they are not all known. */
   synchronized List<Integer> users() {
     return users.size() > MOST_USERS ? List.of() : List.copyOf(users);
-  }
-
-  /** As many of those threads as are known. */
-  synchronized List<Integer> firstUsers() {
-    return List.copyOf(users);
   }
 
   synchronized void addReader(OpenFile file, boolean cached, boolean write) {

@@ -80,7 +80,7 @@ public final class PageCache {
     MountedKernel kernel = new MountedKernel(fileSystem, pages, notifier, ownCalls);
     this.files = new CachedFiles(kernel);
     this.revalidation = new Revalidation(fileSystem, files, kernel);
-    this.unleased = new UnleasedFiles(fileSystem, pages, revalidation, this::seemsMapped);
+    this.unleased = new UnleasedFiles(fileSystem, pages, revalidation, this::isOnlyMapped);
   }
 
   /**
@@ -118,7 +118,7 @@ public final class PageCache {
       InodeId inode, OpenFile file, int flags, @Nullable Attributes created, int thread) {
 
     boolean write = (flags & LibC.O_ACCMODE) != 0;
-    Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, flags);
+    Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, flags, thread);
     try {
       descriptor.begin(flags, created, thread);
     } catch (RuntimeException e) {
@@ -136,7 +136,10 @@ public final class PageCache {
 
     Descriptor descriptor =
         new Descriptor(
-            files.open(known.inode(), known.isWritten(), known.thread()), file, known.flags());
+            files.open(known.inode(), known.isWritten(), known.thread()),
+            file,
+            known.flags(),
+            known.thread());
     descriptor.state.size.onInherited();
     descriptor.cached = known.cached();
     if (known.cached() || (enabled && !known.isWritten() && !isDirect(known.flags()))) {
@@ -160,6 +163,7 @@ public final class PageCache {
   public final class Descriptor {
     private final CachedFile state;
     private final OpenFile file;
+    private final MappingEvidence evidence;
     private final boolean write;
     private final boolean stores;
     private final AtomicBoolean emptying = new AtomicBoolean();
@@ -175,7 +179,8 @@ public final class PageCache {
     /** The generation in which the kernel drops all pages to finish the open. */
     private volatile long droppedIn = NO_GENERATION;
 
-    private Descriptor(CachedFile state, OpenFile file, int flags) {
+    private Descriptor(CachedFile state, OpenFile file, int flags, int thread) {
+      this.evidence = new MappingEvidence(thread);
       this.state = state;
       this.file = file;
       this.write = (flags & LibC.O_ACCMODE) != 0;
@@ -366,6 +371,9 @@ public final class PageCache {
       if (!reader && enabled) {
         becomeReader();
       }
+      if (cached && !state.sealed) {
+        evidence.onRead(read.length(), state.size.most());
+      }
       Errno refusal =
           state.keeper.read(
               read,
@@ -380,6 +388,9 @@ public final class PageCache {
     private synchronized void becomeReader() {
       if (!reader) {
         reader = true;
+        if (cached) {
+          state.evidence.add(evidence);
+        }
         state.addReader(file, cached, write);
         unleased.update(state);
       }
@@ -463,6 +474,7 @@ public final class PageCache {
           if (stores) {
             state.setStorer(file, false);
           }
+          state.evidence.remove(evidence);
           state.removeReader(file, cached, write);
         } finally {
           state.revalidation.unlock();
@@ -520,10 +532,11 @@ public final class PageCache {
     return users.isEmpty() || users.stream().anyMatch(user -> mounted.mayBeMappedBy(user, inode));
   }
 
-  private boolean seemsMapped(CachedFile file) {
+  private boolean isOnlyMapped(CachedFile file) {
     KernelInodes mounted = inodes;
     return mounted != null
-        && file.firstUsers().stream().anyMatch(user -> mounted.seemsMappedBy(user, file.inode));
+        && MappingEvidence.areAllMapped(
+            List.copyOf(file.evidence), thread -> mounted.countMappingsBy(thread, file.inode));
   }
 
   /**

@@ -43,7 +43,7 @@ final class UnleasedFiles implements AutoCloseable {
   private final FileSystem fileSystem;
   private final PageInvalidator kernel;
   private final Revalidation revalidation;
-  private final Predicate<CachedFile> seemsMapped;
+  private final Predicate<CachedFile> isOnlyMapped;
   private final Map<CachedFile, Watch> watches = new ConcurrentHashMap<>();
   private final AtomicBoolean ticking = new AtomicBoolean();
   private final Workers threads =
@@ -73,8 +73,8 @@ final class UnleasedFiles implements AutoCloseable {
       FileSystem fileSystem,
       PageInvalidator kernel,
       Revalidation revalidation,
-      Predicate<CachedFile> seemsMapped) {
-    this.seemsMapped = seemsMapped;
+      Predicate<CachedFile> isOnlyMapped) {
+    this.isOnlyMapped = isOnlyMapped;
     this.fileSystem = fileSystem;
     this.kernel = kernel;
     this.revalidation = revalidation;
@@ -125,7 +125,7 @@ final class UnleasedFiles implements AutoCloseable {
     try {
       if (watch != null) {
         // A large mapping would fetch all its pages again, however little the other host writes.
-        if (!fileSystem.followsManyPages(file.inode) || !seemsMapped.test(file)) {
+        if (!fileSystem.followsManyPages(file.inode) || !isOnlyMapped.test(file)) {
           watch.hasPages = true;
         }
         follow(file, watch);
