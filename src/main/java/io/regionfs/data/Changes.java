@@ -19,6 +19,15 @@ public record Changes(List<Long> version, @Nullable List<Range> ranges) {
   /** Offsets in the file. */
   public record Range(long from, long to) {
     public static final Range ALL = new Range(0, Long.MAX_VALUE);
+
+    /** Long.MAX_VALUE if the range has no end. */
+    public long length() {
+      return to == Long.MAX_VALUE ? to : to - from;
+    }
+
+    public boolean overlaps(Range other) {
+      return from < other.to && other.from < to;
+    }
   }
 
   /** The number of a version of one part; {@link #NO_NUMBER} for any other version. */

@@ -64,6 +64,7 @@ final class ChangePoller implements AutoCloseable {
   private final Predicate<InodeId> isCurrent;
   private final Map<InodePages, Watched> watched = new ConcurrentHashMap<>();
   private final Workers workers;
+  private final SharedRuns<InodePages> updates;
 
   /** Used by one task at a time, except for {@link #recalled}. */
   private static final class Watched {
@@ -94,6 +95,7 @@ final class ChangePoller implements AutoCloseable {
     this.coherence = coherence;
     this.isCurrent = isCurrent;
     this.workers = new Workers(environment, "page-watch", THREADS);
+    this.updates = new SharedRuns<>(environment, Duration.ofSeconds(10));
   }
 
   /** The kernel is about to get pages of this file. */
@@ -140,7 +142,11 @@ final class ChangePoller implements AutoCloseable {
             ? watching && followsMany(pages)
             : watching || followsMany(pages);
     if (followed) {
-      long unused = update(pages, false);
+      updates.run(
+          pages,
+          () -> {
+            long unused = update(pages, false);
+          });
     }
     return followed;
   }
@@ -230,8 +236,12 @@ final class ChangePoller implements AutoCloseable {
           doubts.add(new Doubt(range, environment.nanos()));
         }
       }
+      for (Range write : pages.writesInProgress(ranges)) {
+        doubts.add(new Doubt(write, environment.nanos()));
+      }
       if (last != null && last.file().size() != now.size()) {
-        pages.drop(Math.min(last.file().size(), now.size()), Long.MAX_VALUE);
+        long sameBytes = Math.min(last.file().size(), now.size());
+        pages.dropStale(List.of(new Range(sameBytes, Long.MAX_VALUE)));
       }
       long workNanos = dropOutdated(pages, region, ranges);
       pages.onUpdated(new Update(now, version, doubts));
@@ -241,7 +251,7 @@ final class ChangePoller implements AutoCloseable {
 
   private long dropOutdated(InodePages pages, Region region, Set<Range> ranges) {
     if (coherence == Coherence.NOTIFY && !ranges.isEmpty()) {
-      pages.drop(0, Long.MAX_VALUE);
+      pages.dropStale(List.of(Range.ALL));
       return 0;
     }
     long start = environment.nanos();

@@ -86,6 +86,11 @@ public interface OpenFile extends AutoCloseable {
   default void wroteThroughPages(
       long offset, TransferBuffer source, int position, int length, boolean kept) {}
 
+  /** Runs such a {@link #write} together with its {@link #wroteThroughPages}. */
+  default void whileWritingThroughPages(long offset, int length, Runnable write) {
+    write.run();
+  }
+
   /** Size and times as the file's home has them now. Fails as a read would. */
   default RegionStat stat() {
     throw new FsException(Errno.EOPNOTSUPP, "no home");

@@ -221,6 +221,11 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
+  public void whileWritingThroughPages(long offset, int length, Runnable write) {
+    hold.inode().pages().whileWriting(offset, length, write);
+  }
+
+  @Override
   public RegionStat stat() {
     locks.requireKept();
     Region region = regionIfWritten();

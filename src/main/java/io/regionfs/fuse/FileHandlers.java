@@ -367,8 +367,12 @@ final class FileHandlers implements AutoCloseable {
       writePages(in, opened, offset, length);
       sendWritten(out, length);
     } else {
+      Runnable write = () -> write(in, opened, offset, length, () -> sendWritten(out, length));
       whileChanging(
-          opened, () -> write(in, opened, offset, length, () -> sendWritten(out, length)));
+          opened,
+          wentThroughPages(opened, flags)
+              ? () -> opened.file.whileWritingThroughPages(offset, length, write)
+              : write);
     }
     if (length > MOST_KEPT_WRITE_BYTES && opened.cache != null && wentThroughPages(opened, flags)) {
       opened.cache.streamed(length);

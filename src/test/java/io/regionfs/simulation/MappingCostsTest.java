@@ -7,6 +7,7 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
 import java.time.Duration;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -137,5 +138,45 @@ class MappingCostsTest extends WorstMoments {
                 BitSet.valueOf(call.request().getHome().getDigests().getPages().toByteArray())
                     .cardinality())
         .containsExactly(1);
+  }
+
+  @Test
+  void aWriteThatUndoesAnUnansweredWriteBackIsSeenAndTheNextStoreCounts() {
+    makeFile("replicas", "1");
+    OpenFile near = open(home.node(), file);
+    Program atHome = new Program(home.node());
+    MappedPages mapping = map(mapper, Program.O_RDWR);
+    fillPage(mapping, 1);
+    Runnable answer = cluster.network.holdReplies(call -> call.request().getHome().hasStore());
+    var writeBack = cluster.inBackground(() -> mapping.tryWriteBack(file));
+    while (atHome.read(near, STRIPE, Long.BYTES)[0] == 0) {
+      cluster.pass(Duration.ofNanos(10_000)); // no poll is to see the stores
+    }
+    atHome.write(near, STRIPE, PAGE, 0, false);
+    cluster.pass(SOON);
+    answer.run();
+    assertThat(cluster.join(writeBack)).isTrue();
+    cluster.pass(SOON);
+    assertThat(mapping.load(STRIPE)).isZero();
+    fillPage(mapping, 1);
+    assertThat(mapping.tryWriteBack(file)).isTrue();
+    assertThat(atHome.read(near, STRIPE, PAGE)).containsOnly(1);
+  }
+
+  @Test
+  void programsThatAskForAttributesAtOnceShareAComparison() {
+    makeFile("replicas", "1");
+    OpenFile far = open(third.node(), file);
+    MappedPages mapping = map(mapper, Program.O_RDONLY);
+    List<Network.Call> asked =
+        cluster.network.record(call -> call.request().getHome().hasDigests());
+    new Program(third.node()).write(far, 0, Long.BYTES, 7, false);
+    Runnable stat =
+        () -> {
+          assertThat(mapper.files().tryDropOutdatedPages(file)).isTrue();
+          assertThat(mapping.load(0)).isEqualTo(7);
+        };
+    cluster.inParallel(Collections.nCopies(16, stat));
+    assertThat(asked).as("theirs and that of a poll").hasSizeBetween(1, 2);
   }
 }

@@ -18,6 +18,7 @@ import io.regionfs.posix.Memory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -78,6 +79,10 @@ public final class InodePages {
   /** The READs in progress, whose pages may not be recorded yet. */
   @GuardedBy("this")
   private final List<Range> reading = new ArrayList<>(0);
+
+  /** The WRITEs in progress, whose bytes may be at the home but not in the twins yet. */
+  @GuardedBy("this")
+  private final List<Range> writing = new ArrayList<>(0);
 
   private volatile boolean writable;
 
@@ -286,10 +291,38 @@ public final class InodePages {
       compare(offset + at, bytes + at, part, at, diff);
     }
     ChangedBytes changed = diff.result();
-    if (!changed.isEmpty()) {
-      region.overwrite(offset, source, position, changed);
+    whileWriting(
+        offset,
+        length,
+        () -> {
+          if (!changed.isEmpty()) {
+            region.overwrite(offset, source, position, changed);
+          }
+          written(offset, bytes, length);
+        });
+  }
+
+  /** Runs a write that brings bytes of the kernel's pages to the home, and then to the twins. */
+  public void whileWriting(long offset, int length, Runnable write) {
+    Range range = new Range(offset, offset + length);
+    synchronized (this) {
+      writing.add(range);
     }
-    written(offset, bytes, length);
+    try {
+      write.run();
+    } finally {
+      synchronized (this) {
+        writing.remove(range);
+      }
+    }
+  }
+
+  /**
+   * The writes in progress that overlap these ranges. A comparison says nothing about their pages:
+   * another host may have seen such a write, and restored the bytes that the twins still have.
+   */
+  public synchronized List<Range> writesInProgress(Collection<Range> ranges) {
+    return writing.stream().filter(write -> ranges.stream().anyMatch(write::overlaps)).toList();
   }
 
   private synchronized void compare(long offset, long bytes, int length, int at, PageDiff diff) {
@@ -538,12 +571,31 @@ public final class InodePages {
 
   public void drop(PageDropper kernel, long from, long to) {
     long now = nextTime();
-    long length = to == Long.MAX_VALUE ? to : to - from;
+    long length = new Range(from, to).length();
     if (!mayBeDirty()) {
       kernel.dropPages(inode, from, length);
     } else if (!kernel.dropAndAwaitStores(inode, from, length)) {
       return; // a page that comes back without its twin would undo other hosts' stores
     }
+    onDropped(from, to, now);
+  }
+
+  /** As {@link #drop}, only so that the kernel reads the pages again. */
+  public void dropStale(List<Range> ranges) {
+    if (!ranges.isEmpty()) {
+      evictor.dropStale(this, ranges);
+    }
+  }
+
+  void dropStale(PageDropper kernel, List<Range> ranges) {
+    long now = nextTime();
+    boolean clean = !mayBeDirty();
+    if (kernel.dropStale(inode, ranges) || clean) {
+      ranges.forEach(range -> onDropped(range.from(), range.to(), now));
+    }
+  }
+
+  private void onDropped(long from, long to, long now) {
     synchronized (this) {
       forget(from, to, now);
     }

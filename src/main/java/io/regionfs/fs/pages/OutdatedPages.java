@@ -61,12 +61,13 @@ public final class OutdatedPages {
     boolean allDiffer = equal.isEmpty() && different.size() > MOST_GAPS;
     List<Range> outdated = pages.areAllRecorded() && !allDiffer ? different : gapsIn(range);
     long bytes = Math.min(bytesOf(outdated), Math.max(0, pages.keptBytes() - bytesOf(equal)));
-    outdated.forEach(some -> pages.drop(some.from(), some.to()));
+    List<Range> stale = new ArrayList<>(outdated);
     for (Range read : reading) {
-      if (read.from() < range.to() && range.from() < read.to()) {
-        pages.drop(Math.max(read.from(), first * PAGE), Math.min(read.to(), range.to()));
+      if (read.overlaps(range)) {
+        stale.add(new Range(Math.max(read.from(), first * PAGE), Math.min(read.to(), range.to())));
       }
     }
+    pages.dropStale(stale);
     if (range.equals(Range.ALL)) {
       pages.onUnrecordedDropped(began);
     }

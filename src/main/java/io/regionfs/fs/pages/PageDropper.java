@@ -1,5 +1,6 @@
 package io.regionfs.fs.pages;
 
+import io.regionfs.data.Changes.Range;
 import io.regionfs.model.InodeId;
 import java.util.List;
 import java.util.Set;
@@ -22,6 +23,15 @@ public interface PageDropper {
    */
   default boolean dropAndAwaitStores(InodeId inode, long offset, long length) {
     dropPages(inode, offset, length);
+    return true;
+  }
+
+  /**
+   * As {@link #dropPages} of each range. It does not wait for write-backs that the kernel holds
+   * back behind those of other files, and returns false if there may be some.
+   */
+  default boolean dropStale(InodeId inode, List<Range> ranges) {
+    ranges.forEach(range -> dropPages(inode, range.from(), range.length()));
     return true;
   }
 

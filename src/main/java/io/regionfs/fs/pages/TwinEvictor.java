@@ -1,5 +1,6 @@
 package io.regionfs.fs.pages;
 
+import io.regionfs.data.Changes.Range;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.MemoryWatch;
@@ -120,6 +121,13 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     PageDropper listener = kernel;
     if (listener != null) {
       pages.drop(listener, from, to);
+    }
+  }
+
+  void dropStale(InodePages pages, List<Range> ranges) {
+    PageDropper listener = kernel;
+    if (listener != null) {
+      pages.dropStale(listener, ranges);
     }
   }
 

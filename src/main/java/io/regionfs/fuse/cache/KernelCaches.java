@@ -3,6 +3,7 @@ package io.regionfs.fuse.cache;
 import static io.regionfs.fuse.cache.names.KernelNames.LONGEST;
 import static io.regionfs.fuse.cache.names.KernelNames.MARGIN;
 
+import io.regionfs.data.Changes.Range;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.names.ForcedLookups;
 import io.regionfs.fuse.cache.names.KernelNames;
@@ -512,6 +513,12 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   @Override
   public boolean dropAndAwaitStores(InodeId inode, long offset, long length) {
     return pages.dropAndAwaitStores(inode.value(), offset, length);
+  }
+
+  @Override
+  public boolean dropStale(InodeId inode, List<Range> ranges) {
+    ranges.forEach(range -> pages.dropStale(inode.value(), range.from(), range.length()));
+    return pages.awaitSentStores(inode.value());
   }
 
   @Override

@@ -139,6 +139,19 @@ public final class PageInvalidator implements AutoCloseable {
     boolean unused = drop(inode, offset, length, () -> true);
   }
 
+  /**
+   * Waits for the WRITE requests that the kernel has sent for dropped pages of this file. Returns
+   * false if it may hold further ones back.
+   */
+  public boolean awaitSentStores(long inode) {
+    long endedBefore = writes.ended();
+    return whileWaiting(() -> settle(inode) && hadFewWritesSince(endedBefore));
+  }
+
+  private boolean hadFewWritesSince(long endedBefore) {
+    return writes.begun() - endedBefore < MANY_WRITES;
+  }
+
   private boolean drop(long inode, long offset, long length, BooleanSupplier then) {
     return length > 0
         && whileWaiting(
@@ -208,7 +221,7 @@ public final class PageInvalidator implements AutoCloseable {
       while (true) {
         long endedBefore = writes.ended();
         boolean complete = settle(inode);
-        if (!complete || writes.begun() - endedBefore < MANY_WRITES) {
+        if (!complete || hadFewWritesSince(endedBefore)) {
           return complete;
         }
         boolean unused = await(writes.nextEnd());

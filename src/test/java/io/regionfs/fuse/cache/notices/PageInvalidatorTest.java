@@ -157,4 +157,18 @@ public class PageInvalidatorTest {
       assertThat(busy.dropAndAwaitStores(INODE, 0, 4096)).isTrue();
     }
   }
+
+  @Test
+  void stalePagesDoNotWaitForTheWriteBacksOfOtherFiles(@TempDir Path notMounted) {
+    try (PageInvalidator busy =
+        new PageInvalidator(channel, () -> {}, () -> () -> true, Duration.ofDays(1))) {
+      busy.awaitWritesAt(notMounted);
+      for (int number = 1; number <= PageInvalidator.MANY_WRITES; number++) {
+        receivePage(busy, 2L * number, INODE + 1);
+      }
+      assertThat(busy.awaitSentStores(INODE)).isFalse();
+      busy.writes().end(2);
+      assertThat(busy.awaitSentStores(INODE)).isTrue();
+    }
+  }
 }
