@@ -13,7 +13,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
@@ -122,16 +121,21 @@ public final class CommandProcess {
 
   private void end(CommandTree tree) throws InterruptedException {
     Supplier<List<ProcessHandle>> all = CommandTree.withDescendants(tree::roots);
-    Supplier<List<ProcessHandle>> awaited = () -> jobEnd.isCommandOverdue() ? List.of() : all.get();
+    Termination termination = new Termination();
+    Supplier<List<ProcessHandle>> awaited =
+        () -> {
+          termination.poll();
+          return jobEnd.isCommandOverdue() ? List.of() : all.get();
+        };
     List<ProcessHandle> spared = List.of();
     if (!jobEnd.hasBegun()) {
       spared = CommandSteps.warn(all.get(), reporter::say);
       awaitAfterCtrlC(awaited);
-      terminate(all.get(), spared);
+      termination.begin(all.get(), spared);
       CommandTree.await(awaited, grace);
     } else if (!jobEnd.hasSignalledChildren()) {
       spared = CommandSteps.sruns(all.get()); // Slurm has signalled their tasks
-      terminate(all.get(), spared);
+      termination.begin(all.get(), spared);
     }
     if (jobEnd.hasBegun()) {
       CommandTree.await(awaited, jobEnd.mountTime());
@@ -150,10 +154,6 @@ public final class CommandProcess {
       CommandTree.await(awaited, CommandTree.GRACE);
     }
     CommandTree.kill(all);
-  }
-
-  private static void terminate(List<ProcessHandle> all, List<ProcessHandle> spared) {
-    all.stream().filter(Predicate.not(spared::contains)).forEach(ProcessHandle::destroy);
   }
 
   /** The command has got the terminal's SIGINT too. A SIGTERM would kill it while it saves. */
