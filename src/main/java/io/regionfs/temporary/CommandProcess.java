@@ -106,6 +106,7 @@ public final class CommandProcess {
       } catch (InterruptedException e) {
         running = null; // a signal: the command ends now
         wasSignalled = true;
+        jobEnd.onSignalled();
       }
       try {
         end(tree);

@@ -6,8 +6,11 @@ import io.regionfs.threads.DaemonThreads;
 import java.io.File;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +37,7 @@ public final class JobEnd {
   private final String job = Slurm.ownJob();
   private final Runnable pass;
   private volatile Duration mountTime = Duration.ZERO;
+  private final AtomicReference<@Nullable Instant> signalled = new AtomicReference<>();
   private volatile boolean warned;
   private volatile boolean begun;
   private volatile long begunNanos;
@@ -59,6 +63,7 @@ public final class JobEnd {
       Signals.register(
           "TERM",
           () -> {
+            onSignalled();
             onSigterm(System.nanoTime());
             Runtime.getRuntime().exit(TERMINATED); // see Interruptible
           });
@@ -100,6 +105,15 @@ public final class JobEnd {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the process ends anyway
     }
+  }
+
+  void onSignalled() {
+    signalled.compareAndSet(null, Instant.now());
+  }
+
+  /** When the first signal came that ends the command, also outside a job. */
+  public Optional<Instant> signalled() {
+    return Optional.ofNullable(signalled.get());
   }
 
   /** For SIGUSR1 and SIGUSR2. */

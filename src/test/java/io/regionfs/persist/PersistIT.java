@@ -20,6 +20,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checkpoints outlive the kills of everything that has a part in them. */
 @SuppressWarnings("try") // an interrupt while the hosts are removed ends the test
@@ -221,16 +223,17 @@ class PersistIT {
     assertThat(top.resolve("loaded/log")).hasContent("stored");
   }
 
-  @Test
+  @ParameterizedTest
+  @ValueSource(strings = {"trap \"\" TERM", "sleep 5"})
   @Tag("full")
-  void aSaveThatRunHasKilledIsInDoubtWhateverItsScriptReturns() throws Exception {
+  void aSaveThatRunHasEndedIsInDoubtWhateverItsScriptReturns(String step) throws Exception {
     String job =
         """
         regionfs run /tmp/m --hosts gpu01 --memory 32M --persist ck=saved --persist-quiet-time 1h --grace 1s -- sh -c '
-          (trap "" TERM; seq 400000; kill $PPID; exec sleep 600) >/tmp/m/ck/shard & wait'""";
+          (seq 400000; %s; kill $PPID; exec sleep 600) >/tmp/m/ck/shard & wait'""";
     try (SshHosts hosts = new SshHosts(1)) {
-      assertThat(hosts.on("gpu01", job).err())
-          .containsSubsequence("killing the command", "1 file", "; recent");
+      assertThat(hosts.on("gpu01", job.formatted(step)).err())
+          .containsSubsequence("1 file", "; recent");
     }
   }
 

@@ -69,6 +69,11 @@ public final class Schedule implements AutoCloseable {
   private volatile boolean ending;
   private volatile boolean hasJobEnded;
 
+  /** The last stretch in which looks have found a large file open. */
+  private volatile Instant writingSince = Instant.MAX;
+
+  private volatile Instant writingUntil = Instant.MIN;
+
   /** Whether the last pass has succeeded, and a quiet generation should follow it. */
   private boolean awaitsQuiet;
 
@@ -206,6 +211,7 @@ public final class Schedule implements AutoCloseable {
       }
       isDue = start - lastStart >= interval.toNanos();
       Persister.Advice advice = look();
+      noteWriting(advice == Persister.Advice.WAIT);
       if ((awaitsQuiet && advice == Persister.Advice.PASS)
           || (isDue && advice != Persister.Advice.WAIT)) {
         return wakeUps.tryAcquire();
@@ -215,6 +221,13 @@ public final class Schedule implements AutoCloseable {
               LEAST_LOOK_PAUSE.toNanos(),
               (awaitsQuiet || isDue ? PAUSE_PER_LOOK : PAUSE_PER_IDLE_LOOK)
                   * (System.nanoTime() - start));
+    }
+  }
+
+  private void noteWriting(boolean isWriting) {
+    if (isWriting != writingUntil.equals(Instant.MAX)) {
+      writingSince = isWriting ? Instant.now() : writingSince;
+      writingUntil = isWriting ? Instant.MAX : Instant.now();
     }
   }
 
@@ -233,6 +246,11 @@ public final class Schedule implements AutoCloseable {
   public void onJobEnded(JobState state) {
     hasJobEnded = true;
     persister.onJobEnded(state);
+  }
+
+  /** Whether the last look before this time has found a large file open. For any thread. */
+  public boolean wasWritingAt(Instant time) {
+    return writingSince.isBefore(time) && writingUntil.isAfter(time);
   }
 
   /** Whether a pass has failed only because there are no files. */

@@ -21,6 +21,7 @@ import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -45,6 +46,7 @@ final class PersistedDirectories implements AutoCloseable {
   /** The exit code of a shell or srun whose program has got SIGKILL. */
   static final int KILLED = 128 + 9;
 
+  private static final int TERMINATED = 128 + 15;
   private static final int MOST_NAMED = 5;
 
   private final PersistOptions options;
@@ -192,13 +194,19 @@ final class PersistedDirectories implements AutoCloseable {
   /**
    * @param wasWarned asked only if that matters
    */
-  void onCommandEnded(int exitCode, BooleanSupplier wasWarned) {
+  void onCommandEnded(int exitCode, Optional<Instant> signalled, BooleanSupplier wasWarned) {
     if (!isEmpty()) {
       JobState state =
           exitCode == 0
               ? JobState.SUCCEEDED
               : exitCode != KILLED && wasWarned.getAsBoolean() ? JobState.WARNED : JobState.FAILED;
-      directories.forEach(directory -> directory.schedule.onJobEnded(state));
+      for (Directory directory : directories) {
+        // A save from before the signal is not the answer to it.
+        boolean wasCut =
+            exitCode == TERMINATED
+                && signalled.filter(directory.schedule::wasWritingAt).isPresent();
+        directory.schedule.onJobEnded(wasCut ? JobState.FAILED : state);
+      }
     }
   }
 

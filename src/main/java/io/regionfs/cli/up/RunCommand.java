@@ -224,6 +224,7 @@ public final class RunCommand implements Callable<Integer> {
     running.set(false);
     persisted.onCommandEnded(
         process.wasKilled() ? PersistedDirectories.KILLED : exitCode,
+        jobEnd.signalled(),
         () -> process.wasSignalled() || jobEnd.wasWarned(agents, cluster.hosts()));
     boolean requeues = requeue && jobEnd.wasWarned(agents, cluster.hosts());
     boolean succeeded = true;
