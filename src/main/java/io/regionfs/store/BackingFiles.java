@@ -117,6 +117,10 @@ public final class BackingFiles {
     use(inode, create ? LibC.O_CREAT : 0, fd -> check("ftruncate", inode, C.ftruncate(fd, bytes)));
   }
 
+  static void setLength(int fd, InodeId inode, long bytes) {
+    check("ftruncate", inode, C.ftruncate(fd, bytes));
+  }
+
   /** Whether the region has ever held memory. */
   public boolean exists(InodeId inode) {
     return Files.exists(path(inode));
@@ -191,34 +195,12 @@ public final class BackingFiles {
     }
   }
 
-  /**
-   * Writes the first bytes of a file that has no memory yet, and sets its length.
-   *
-   * @param whenMade runs when the file exists, and is still without memory
-   * @throws FsException ENOSPC when tmpfs is full; the file may have some memory then
-   */
-  void create(InodeId inode, Runnable whenMade, long address, int bytes, long length) {
-    use(
-        inode,
-        LibC.O_CREAT,
-        fd -> {
-          whenMade.run();
-          try {
-            write(fd, inode, 0, address, bytes);
-          } catch (FsException e) {
-            var unused = C.ftruncate(fd, 0); // nobody counts the pages of a short write
-            throw e;
-          }
-          return check("ftruncate", inode, C.ftruncate(fd, length));
-        });
-  }
-
   /** Opens the file for {@link #fill}. The caller closes the descriptor. */
   int open(InodeId inode) {
     return open(inode, 0);
   }
 
-  private int open(InodeId inode, int flags) {
+  int open(InodeId inode, int flags) {
     String path = path(inode).toString();
     return open(
         inode,
@@ -298,7 +280,10 @@ public final class BackingFiles {
     return address;
   }
 
-  private static void write(int fd, InodeId inode, long offset, long address, int bytes) {
+  /**
+   * @throws FsException ENOSPC when tmpfs is full; the range may have some memory then
+   */
+  static void write(int fd, InodeId inode, long offset, long address, long bytes) {
     for (long done = 0; done < bytes; ) {
       done += check("pwrite", inode, C.pwrite(fd, address + done, bytes - done, offset + done));
     }
@@ -322,14 +307,17 @@ public final class BackingFiles {
 
   /** Frees the memory of a range, which must consist of whole pages. */
   void punch(InodeId inode, long from, long to) {
-    int mode = LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE;
     use(
         inode,
         0,
         fd -> {
-          fallocate(fd, inode, mode, from, to - from);
+          punch(fd, inode, from, to);
           return 0;
         });
+  }
+
+  static void punch(int fd, InodeId inode, long from, long to) {
+    fallocate(fd, inode, LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE, from, to - from);
   }
 
   /**
@@ -384,8 +372,7 @@ public final class BackingFiles {
       }
       long start = data < 0 ? length : data;
       if (start > at) {
-        int mode = LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE;
-        fallocate(fd, inode, mode, at, start - at);
+        punch(fd, inode, at, start);
       }
       at = start;
       if (start < length) {

@@ -14,6 +14,7 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Atomics;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,9 +33,6 @@ public final class LentRegion {
 
   /** The {@link #memoryMark} of a region that holds too little memory for a huge page. */
   static final long NOTHING_HUGE = 0;
-
-  /** A first write up to this size maps nothing. Most small files get no second one. */
-  private static final int UNMAPPED_BYTES = 1 << 20;
 
   private final InodeId inode;
 
@@ -239,35 +237,23 @@ public final class LentRegion {
   }
 
   public void write(long offset, long length, MemoryBytes.Source source) {
-    if (offset == 0
-        && length <= UNMAPPED_BYTES
-        && source.addressOrZero() != 0
-        && memory.hasNoFile()
-        && lentSlot.withAllowance(() -> tryCreate(source.addressOrZero(), (int) length))) {
-      return;
-    }
-    lockToStore(offset, length);
-    try {
-      store(offset, length, source);
-    } finally {
-      lock.unlockShared();
-    }
-  }
-
-  /** Stores the first bytes of a new region. Returns false if it is not new any more. */
-  private boolean tryCreate(long address, int length) {
-    lock.exclusiveToWrite();
-    try {
-      if (length == 0 || lentSlot.direct() != null || !memory.hasNoFile()) {
-        return false;
-      }
-      memory.create(address, length);
-      lentSlot.touch();
-      slot.growTo(length);
-      return true;
-    } finally {
-      lock.unlockExclusive();
-    }
+    Boolean unused =
+        storing(
+            offset,
+            length,
+            offset,
+            source.isInMemory(),
+            () -> {
+              PassthroughMode direct = lentSlot.direct();
+              if (direct != null) {
+                direct.write(offset, length, source);
+              } else {
+                memory.write(offset, length, source);
+                lentSlot.touch(offset, offset + length);
+                slot.growTo(offset + length);
+              }
+              return true;
+            });
   }
 
   /** For the region of a cached replica, before other threads know it. */
@@ -321,15 +307,19 @@ public final class LentRegion {
 
   /** Writes bytes and leaves the size as it is. The caller has the turn to append. */
   void fill(long offset, long length, MemoryBytes.Source source) {
-    Boolean unused = lentSlot.withAllowance(() -> tryLockToStore(offset, length, 0));
-    try {
-      if (lentSlot.direct() != null) {
-        throw new FsException(Errno.EIO, "a part of file " + inode + " is passed through");
-      }
-      memory.bytes().write(offset, length, source);
-    } finally {
-      lock.unlockShared();
-    }
+    Boolean unused =
+        storing(
+            offset,
+            length,
+            0,
+            source.isInMemory(),
+            () -> {
+              if (lentSlot.direct() != null) {
+                throw new FsException(Errno.EIO, "a part of file " + inode + " is passed through");
+              }
+              memory.write(offset, length, source);
+              return true;
+            });
   }
 
   boolean hasMemory(long offset, long length) {
@@ -346,24 +336,29 @@ public final class LentRegion {
     while (true) {
       long end = slot.size();
       OffsetChecks.checkWrite(end, length);
-      lockToStore(end, length);
-      try {
-        PassthroughMode direct = lentSlot.direct();
-        if (direct != null) {
-          return direct.append(length, source);
-        }
-        // The shared lock prevents a shrink. Other hosts may still extend the file by plain writes,
-        // which do not wait for an append.
-        if (slot.size() == end) {
-          memory.bytes().write(end, length, source);
-          slot.appended(host.environment());
-          slot.growTo(end + length);
-          return end;
-        }
-      } finally {
-        lock.unlockShared();
+      long offset =
+          storing(end, length, end, source.isInMemory(), () -> tryAppend(end, length, source));
+      if (offset >= 0) {
+        return offset;
       }
     }
+  }
+
+  /** Returns −1 if the file does not end there any more. */
+  private long tryAppend(long end, long length, MemoryBytes.Source source) {
+    PassthroughMode direct = lentSlot.direct();
+    if (direct != null) {
+      return direct.append(length, source);
+    }
+    // The lock prevents a shrink. Other hosts may still extend the file by plain writes, which do
+    // not wait for an append.
+    if (slot.size() != end) {
+      return -1;
+    }
+    memory.write(end, length, source);
+    slot.appended(host.environment());
+    slot.growTo(end + length);
+    return end;
   }
 
   private static void requireStaging(int length, TransferBuffer staging) {
@@ -372,29 +367,48 @@ public final class LentRegion {
     }
   }
 
-  private void store(long offset, long length, MemoryBytes.Source source) {
-    PassthroughMode direct = lentSlot.direct();
-    if (direct != null) {
-      direct.write(offset, length, source);
-      return;
-    }
-    memory.bytes().write(offset, length, source);
-    lentSlot.touch(offset, offset + length);
-    slot.growTo(offset + length);
-  }
-
   /**
-   * Takes the shared lock. Unless the region is direct, the range then has memory, and the bytes
-   * between the size and the range are zeros.
+   * Runs a store into a range under the region's lock. Unless the region is direct, the bytes
+   * between the size and {@code cleanTo} are zeros then. The store is repeated if it needs an
+   * allowance.
+   *
+   * @param allocates whether the store gives the range its memory itself, under the exclusive lock.
+   *     Otherwise it finds memory and the shared lock, so it may wait for a transfer
    */
-  private void lockToStore(long offset, long length) {
-    Boolean unused = lentSlot.withAllowance(() -> tryLockToStore(offset, length, offset));
+  private <T> T storing(
+      long offset, long length, long cleanTo, boolean allocates, Supplier<T> store) {
+    return lentSlot.withAllowance(
+        () -> {
+          lock.sharedToWrite();
+          if (lentSlot.direct() == null
+              && !(memory.extents().contains(offset, offset + length)
+                  && shape.isCleanTo(cleanTo))) {
+            lock.unlockShared();
+            lock.exclusiveToWrite();
+            try {
+              if (lentSlot.direct() == null) {
+                shape.cleanTo(cleanTo);
+                if (allocates) {
+                  return store.get();
+                }
+                memory.allocate(offset, offset + length);
+              }
+              lock.sharedToo();
+            } finally {
+              lock.unlockExclusive();
+            }
+          }
+          try {
+            return store.get();
+          } finally {
+            lock.unlockShared();
+          }
+        });
   }
 
   /** Makes sure that a later write of this range finds memory. Nobody can see this. */
   public void reserve(long offset, long length) {
-    lockToStore(offset, length);
-    lock.unlockShared();
+    Boolean unused = storing(offset, length, offset, false, () -> true);
   }
 
   /** The first byte at or after an offset that is in memory; −1 if there is none. */
@@ -430,26 +444,6 @@ public final class LentRegion {
     try {
       memory.closeWritableExposures();
       slot.shrinkTo(Long.MAX_VALUE);
-    } finally {
-      lock.unlockExclusive();
-    }
-  }
-
-  private boolean tryLockToStore(long offset, long length, long cleanTo) {
-    lock.sharedToWrite();
-    if (lentSlot.direct() != null
-        || (memory.extents().contains(offset, offset + length) && shape.isCleanTo(cleanTo))) {
-      return true;
-    }
-    lock.unlockShared();
-    lock.exclusiveToWrite();
-    try {
-      if (lentSlot.direct() == null) {
-        memory.allocate(offset, offset + length);
-        shape.cleanTo(cleanTo);
-      }
-      lock.sharedToo();
-      return true;
     } finally {
       lock.unlockExclusive();
     }

@@ -34,6 +34,10 @@ public final class MemoryBytes {
     public default long addressOrZero() {
       return 0;
     }
+
+    default boolean isInMemory() {
+      return addressOrZero() != 0;
+    }
   }
 
   /** Passes the bytes of a range to the sink. Holes are zeros. */

@@ -52,7 +52,7 @@ final class PieceMemory {
         return;
       }
       if (offset + length < PIECE_BYTES) {
-        memory.create(address, length); // for a small file, a mapping would cost more
+        memory.write(0, length, new MemorySource(address)); // a mapping would cost more
         slot.growTo(length);
         return;
       }

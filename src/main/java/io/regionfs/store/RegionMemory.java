@@ -317,17 +317,52 @@ final class RegionMemory {
   }
 
   /**
-   * Gives a region without memory its first bytes, and maps nothing. Fails as {@link #allocate}.
+   * Stores into a range. Pages without memory need the exclusive lock and a source in memory, and
+   * fail as in {@link #allocate}. A system call fills them, which spares clearing and mapping them.
    */
-  void create(long address, int length) {
-    allocate(
-        gapsIn(0, length),
-        gaps -> {
-          long end = MappedChunk.endAround(length - 1);
-          host.files().create(inode, () -> countAhead(gaps), address, length, end);
-          fileMade = true;
-          fileBytes = end;
-        });
+  void write(long offset, long length, MemoryBytes.Source source) {
+    long end = offset + length;
+    if (extents.contains(offset, end)) {
+      bytes.write(offset, length, source);
+      return;
+    }
+    assert source.isInMemory();
+    long address = source.addressOrZero();
+    ExtentSet holes = extents.gaps(offset, end);
+    allocate(gapsIn(offset, end), gaps -> writeHoles(gaps, holes, address - offset));
+    holes
+        .gaps(offset, end)
+        .forEach(
+            offset,
+            end,
+            (from, to) -> bytes.write(from, to - from, new MemorySource(address + from - offset)));
+  }
+
+  /**
+   * @param pages those of the holes
+   * @param base the address that stands for offset 0
+   */
+  private void writeHoles(ExtentSet pages, ExtentSet holes, long base) {
+    int fd = host.files().open(inode, fileMade ? 0 : LibC.O_CREAT);
+    try {
+      fileMade = true;
+      countAhead(pages);
+      holes.forEach(
+          0,
+          Long.MAX_VALUE,
+          (from, to) -> BackingFiles.write(fd, inode, from, base + from, to - from));
+      if (pages.end() > fileBytes) {
+        long length = MappedChunk.endAround(pages.end() - 1);
+        BackingFiles.setLength(fd, inode, length);
+        fileBytes = length;
+      }
+    } catch (FsException e) {
+      BackingFiles.setLength(fd, inode, fileBytes);
+      pages.forEach(0, Long.MAX_VALUE, (from, to) -> BackingFiles.punch(fd, inode, from, to));
+      throw e;
+    } finally {
+      LibC.INSTANCE.close(fd);
+    }
   }
 
   /** Returns a descriptor for {@link #fill}, which the caller closes. */
