@@ -34,6 +34,11 @@ public final class MountAttributes {
     return text(FilesAt.xattr(descriptor, VERSION));
   }
 
+  static boolean hasVersion(DeepPath file) throws SystemCallException {
+    byte[] version = FilesAt.xattr(file.directory(), file.path(), VERSION);
+    return version != null && version.length > 0;
+  }
+
   /** Empty if the file has none. */
   public static String home(int root, String name) throws SystemCallException {
     return Objects.requireNonNullElse(attribute(root, name, PlacementAttributes.HOME), "");

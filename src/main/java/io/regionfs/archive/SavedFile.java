@@ -24,6 +24,9 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
   private static final int PERMISSIONS = 07777;
   private static final int FLAGS = LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW;
 
+  /** Smaller files are not worth the question whether they can be read directly. */
+  private static final long DIRECT_BYTES = 256 << 10;
+
   /** Opens and describes a file. The caller closes the result. */
   static SavedFile open(int root, String name) throws SystemCallException {
     return open(root, name, true);
@@ -45,7 +48,7 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
       return new SavedFile(describe(at, name, stat, List.of()), stat, -1);
     }
 
-    int descriptor = FilesAt.open(at.directory(), at.path(), FLAGS, 0);
+    int descriptor = openToRead(at, stat);
     try {
       FileStat opened = FilesAt.stat(descriptor, "");
       List<Segment> segments = segments(descriptor, opened);
@@ -56,10 +59,19 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
     }
   }
 
+  /**
+   * A closed file of a mount is in memory already, so it is read past the page cache. Other
+   * filesystems may not allow that, and an open file may have changed pages there.
+   */
+  private static int openToRead(DeepPath at, FileStat stat) throws SystemCallException {
+    boolean isDirect = stat.size() >= DIRECT_BYTES && MountAttributes.hasVersion(at);
+    return FilesAt.open(at.directory(), at.path(), FLAGS | (isDirect ? LibC.O_DIRECT : 0), 0);
+  }
+
   /** With a descriptor of whatever has the name now. */
   SavedFile reopened(int root) throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, described.name())) {
-      return new SavedFile(described, stat, FilesAt.open(at.directory(), at.path(), FLAGS, 0));
+      return new SavedFile(described, stat, openToRead(at, stat));
     }
   }
 

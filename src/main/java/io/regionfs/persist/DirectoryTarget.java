@@ -1,5 +1,6 @@
 package io.regionfs.persist;
 
+import io.regionfs.posix.DropBehind;
 import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
@@ -77,20 +78,23 @@ public final class DirectoryTarget implements Target {
 
   @Override
   public InputStream open(String key) throws IOException {
-    return Files.newInputStream(top.resolve(key), LinkOption.NOFOLLOW_LINKS);
+    return DropBehind.newInputStream(top.resolve(key));
   }
 
   @Override
   public void write(String key, long size, Source source) throws IOException {
     ByteBuffer buffer = BUFFER.get();
-    try (FileChannel out =
-        FileChannel.open(prepare(key), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
+    Path file = prepare(key);
+    try (DropBehind pages = new DropBehind(file);
+        FileChannel out =
+            FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
       for (long at = 0; at < size; at += BUFFER_BYTES) {
         source.fill(buffer.clear().limit((int) Math.min(BUFFER_BYTES, size - at)));
         boolean isHole = buffer.flip().equals(ZEROS) && at + BUFFER_BYTES < size;
         while (!isHole && buffer.hasRemaining()) {
           out.write(buffer, at + buffer.position());
         }
+        pages.onPassed(buffer.limit());
       }
       out.force(true);
     }

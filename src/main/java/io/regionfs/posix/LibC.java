@@ -122,6 +122,9 @@ public interface LibC {
 
   int madvise(long address, long length, int advice);
 
+  /** Returns the error number, and does not set errno. */
+  int posix_fadvise(int fd, long offset, long length, int advice);
+
   int poll(long fds, long count, int timeoutMillis);
 
   int mount(

@@ -1,6 +1,7 @@
 package io.regionfs.persist;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.testing.Polling;
@@ -15,7 +16,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Only new bytes move, and from their own hosts: in a user's mounts, without page caches. */
+/** In a user's mounts, only new bytes move, from their own hosts, and leave no second copy. */
 @SuppressWarnings("try") // an interrupt while the hosts are removed ends the test
 @Tag("full")
 class PersistTrafficIT {
@@ -25,7 +26,7 @@ class PersistTrafficIT {
 
   @Test
   void shardsStayOnTheirHosts() throws Exception {
-    try (Job job = new Job(HOSTS)) {
+    try (Job job = new Job(HOSTS, "-o", "nocache")) {
       for (int host = 1; host <= HOSTS; host++) {
         job.on(host, "mkdir -p $D; head -c " + SHARD + " /dev/urandom >$D/shard-" + host);
       }
@@ -63,12 +64,33 @@ class PersistTrafficIT {
     }
   }
 
+  @Test
+  void noCopyOfACheckpointStaysInThePageCache() throws Exception {
+    try (Job job = new Job(1)) {
+      String cached = "fincore -nrb -o RES ";
+      job.on(1, "mkdir $D; head -c " + SHARD + " /dev/urandom >$D/shard");
+      job.awaitVersion("shard");
+      job.on(1, "$R persist $D $T; $R save $D $T/tar");
+      assertThat(job.on(1, cached + "$D/shard").strip()).isEqualTo("0");
+      assertThat(job.on(1, "cksum $D/shard >&2; " + cached + "$D/shard").strip())
+          .as("a program's read, which shows that the pages can be counted")
+          .isEqualTo(Long.toString(SHARD));
+
+      assumeFalse(
+          Files.getFileStore(job.cluster.directory).type().equals("tmpfs"),
+          "the target is in a tmpfs, which keeps its pages");
+      assertThat(job.on(1, cached + "$T/files/*/shard").strip()).isEqualTo("0");
+      job.on(1, "$R load $T $D.loaded; cmp $D/shard $D.loaded/shard");
+      assertThat(job.on(1, cached + "$T/files/*/shard").strip()).isEqualTo("0");
+    }
+  }
+
   private static final class Job implements AutoCloseable {
     final ClusterFixture cluster;
     private final List<Process> copiers = new ArrayList<>();
 
-    Job(int hosts) throws Exception {
-      cluster = ClusterFixture.asUser(hosts, "", "-o", "nocache");
+    Job(int hosts, String... options) throws Exception {
+      cluster = ClusterFixture.asUser(hosts, "", options);
       Files.setAttribute(
           Files.createDirectory(cluster.directory.resolve("target")), "unix:mode", 0777);
     }
