@@ -1,8 +1,7 @@
 package io.regionfs.bucket;
 
+import io.regionfs.posix.Md5;
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
 import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
@@ -24,23 +23,13 @@ final class Payload {
   Payload(BucketAddress address, ByteBuffer bytes) {
     this.bytes = bytes.slice();
     this.usesCrc = address.isDirectoryBucket();
-    this.checksum = Base64.getEncoder().encodeToString(usesCrc ? crcOf(bytes) : md5Of(bytes));
+    this.checksum = Base64.getEncoder().encodeToString(usesCrc ? crcOf(bytes) : Md5.of(bytes));
   }
 
   private static byte[] crcOf(ByteBuffer bytes) {
     CRC32 sum = new CRC32();
     sum.update(bytes.slice());
     return ByteBuffer.allocate(Integer.BYTES).putInt((int) sum.getValue()).array();
-  }
-
-  private static byte[] md5Of(ByteBuffer bytes) {
-    try {
-      MessageDigest sum = MessageDigest.getInstance("MD5");
-      sum.update(bytes.slice());
-      return sum.digest();
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("this Java has no MD5", e);
-    }
   }
 
   @Nullable String md5() {
