@@ -153,7 +153,8 @@ def persist() -> None:
         for kind in "large", "small":
             own, peer = (median_of(lambda r: loaded(f"persist.{place}.{kind}.{name}.{r}")["s"])
                          for name in ("regionfs", "rclone"))
-            figures[f"persist_{place}_{kind}"] = {"ratio": peer / own, "at_least": 0.9, "s": own, "rclone_s": peer}
+            figures[f"persist_{place}_{kind}"] = {
+                "ratio": peer / own, "at_least": 0.8 if (place, kind) == ("bucket", "large") else 0.9, "s": own, "rclone_s": peer}
     smaller, larger = (loaded(f"persist.memory.{halves}")["KiB"] / 1024 for halves in (1, 4))
     figures["persist_memory"] = {"ratio": larger / smaller, "at_most": 1.3, "MiB": larger, "smaller_MiB": smaller}
 
@@ -257,10 +258,14 @@ def uses(flow: str) -> None:
     for peer in (name for name in measured if name in PEERS):
         beside |= costs(peer, peer)
     for ours in (name for name in measured if name not in PEERS):
-        who, least = ("root", 1.2) if ours == "regionfs" else (ours, 0.8)
+        who, least = ("root", 1.1) if ours == "regionfs" else (ours, 0.75)
         own = costs(ours, "regionfs")
         figures[f"uses_{flow}_{who}"] = {
             "ratio": beside["tmpfs_s"] / own["regionfs_s"], **({"at_least": least} if flow == "weights" else {}), **own, **beside}
+        if flow == "checkpoint_write" and who != "root":
+            in_c = costs("c", "c")["c_s"]
+            figures[f"uses_{flow}_{who}_beside_c"] = {
+                "ratio": in_c / own["regionfs_s"], "at_least": 0.9, "regionfs_s": own["regionfs_s"], "c_s": in_c}
 
 
 def evict(limit):

@@ -64,7 +64,14 @@ def used_mib() -> float:
     return (int(fields["Cached:"]) + int(fields["AnonPages:"])) / 1024
 
 
+def touch_free_memory() -> None:
+    """A virtual machine may have returned it to its host. Its first use then costs up to three times as much as the next."""
+    mmap.mmap(-1, 3 * mib << 20, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
+
+
 steps = {step.__name__: step for step in (write, read, prefetch, send, receive, touch, epoch)}
+if sys.argv[5] in ("write", "read", "prefetch", "receive", "touch"):
+    touch_free_memory()
 before, start = used_mib(), time.perf_counter()
 for name in sys.argv[5:]:
     steps[name]()
