@@ -10,7 +10,7 @@ test_frameworks() {
   if [ ! -e "$python/complete" ]; then
     command -v micromamba >/dev/null || fail "the frameworks come from conda-forge: install micromamba"
     say "installing PyTorch, Lightning and transformers from conda-forge in $python"
-    micromamba create -y -q -p "$python" -c conda-forge python=3.12 pytorch-cpu 'lightning>=2.6' 'transformers>=5' accelerate tensorboard </dev/null
+    micromamba create -y -q -p "$python" -c conda-forge python=3.12 pytorch-cpu 'lightning>=2.6' 'transformers>=5' accelerate tensorboard pillow </dev/null
     touch "$python/complete"
   fi
   compile_tests io/regionfs/testing/cluster/ClusterFixture

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.testing.cluster.Shell;
 import io.regionfs.testing.cluster.SshHosts;
+import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
@@ -18,6 +20,9 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 @SuppressWarnings("try") // the fixture may be interrupted
 class FrameworksIT {
   private static final String MARKER = "--persist-marker trainer_state.json";
+  private static final Path EXAMPLE = Shell.TOP.resolve("docs/examples/training");
+  private static final String WITH_PYTHON =
+      "env PATH='%s/bin':\"$PATH\" ".formatted(System.getProperty("regionfs.frameworks"));
   private static final String TRAIN =
       """
       export RANK=$SLURM_PROCID LOCAL_RANK=0 WORLD_SIZE=2 MASTER_ADDR=gpu01 MASTER_PORT=29500
@@ -36,9 +41,51 @@ class FrameworksIT {
     train("with_lightning.py", "", "scancel --signal=USR1 1");
   }
 
+  /** The example as it stands, with a warning and a sudden requeue. */
   @Test
-  void distributedCheckpoint() throws Exception {
-    train("with_dcp.py", "--persist-marker .metadata", "scontrol requeue 1");
+  void theExampleEndsWithTheWeightsOfAJobWithoutRegionFs() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job = new BatchJob(hosts, "");
+      job.run("cp -r '" + EXAMPLE + "/.' .");
+      job.run(WITH_PYTHON + "python3 make_inputs.py inputs");
+      job.run(WITH_PYTHON + "sbatch --nodes=2 --output=log job.sbatch");
+      job.awaitLog("saved step 20,");
+      job.run("scancel --batch --signal=TERM 1");
+      job.resume();
+      job.awaitLog("saved step 60,");
+      job.run("scontrol requeue 1");
+      job.resume();
+      job.awaitLog("finished with weights");
+      job.awaitState("COMPLETED");
+      System.out.println(job.log());
+
+      List<String> said =
+          job.log().lines().filter(line -> line.matches("(saved|starts|finished) .*")).toList();
+      assertThat(said).filteredOn(line -> line.startsWith("starts")).hasSize(3);
+      for (int line = 1; line < said.size(); line++) {
+        if (said.get(line).startsWith("starts")) {
+          assertThat(said.get(line - 1))
+              .startsWith("saved step " + said.get(line).split(" ", -1)[3] + ",");
+        }
+      }
+      String plain =
+          "MASTER_ADDR=gpu01 MASTER_PORT=29500 srun --nodes=2 --ntasks=2 python3 train.py";
+      assertThat(job.run(WITH_PYTHON + plain + " inputs plain --step-seconds 0"))
+          .endsWith(said.get(said.size() - 1));
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  void theExampleRunsWithoutSlurm() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String asGuest = "setpriv --reuid guest --regid 1234 --clear-groups env HOME=/tmp ";
+      assertThat(
+              hosts.on("gpu01", asGuest + WITH_PYTHON + "'" + EXAMPLE + "/try'").succeeded().out())
+          .containsPattern(
+              "(?s)saved step (\\d+),[^\\n]*\\n== .*starts after step \\1 of 80.*finished");
+      hosts.awaitNoTraces();
+    }
   }
 
   private static void train(String program, String marker, String requeue) throws Exception {

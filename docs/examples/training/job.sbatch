@@ -1,0 +1,8 @@
+#!/bin/bash
+#SBATCH --nodes=4 --ntasks-per-node=1 --mem=0 --time=4:00:00
+#SBATCH --requeue --open-mode=append --signal=B:TERM@600
+export MASTER_ADDR=$SLURMD_NODENAME MASTER_PORT=$((20000 + SLURM_JOB_ID % 10000))
+mount=/tmp/scratch-$SLURM_JOB_ID
+exec regionfs run "$mount" --persist checkpoints=saved --persist-marker .metadata --grace 5m --requeue -- bash -ec "
+  regionfs cache add inputs $mount/inputs
+  exec srun python3 train.py $mount/inputs $mount/checkpoints"
