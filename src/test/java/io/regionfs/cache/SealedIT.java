@@ -140,6 +140,25 @@ class SealedIT extends SharedCluster {
     bash("rm -r $0", model).succeeded();
   }
 
+  @Test
+  void prefetchAndEvictFollowLinksToDirectoriesOrFail(@TempDir Path outside) throws Exception {
+    Path top = Files.createDirectory(cluster.mnt(1).resolve("linked"));
+    bash("cd $0; mkdir -p all/a split away; echo 1 >all/a/x; echo 2 >all/y", top).succeeded();
+    bash("cd $0; ln -s ../all split/train; ln -s ../../split all/a/circle", top).succeeded();
+    Files.createSymbolicLink(top.resolve("away/train"), outside);
+    Path split = cluster.mnt(2).resolve("linked/split");
+
+    assertThat(regionfs("prefetch", split).err()).contains("it is not sealed");
+    regionfs("seal", top).succeeded();
+    assertThat(regionfs("prefetch", split).succeeded().out()).contains("2 files with 4 B");
+    assertThat(regionfs("evict", split).succeeded().out()).contains("2 files with 4 B");
+
+    Shell.Result refused = regionfs("prefetch", top.resolve("away"));
+    assertThat(refused.exit()).isOne();
+    assertThat(refused.err()).contains("away/train leads out of this mount");
+    bash("rm -r $0", top).succeeded();
+  }
+
   private void assertThatAMappingHoldsTheReplica(Path file) throws Exception {
     Process mapper = cluster.shell.startWithInput("python3", "-c", MAPPER, file);
     try {

@@ -60,6 +60,26 @@ final class LinkedFiles {
     }
   }
 
+  /** The directory of its own mount to which the link leads, if there is one. */
+  Optional<Path> directoryTarget(String name) {
+    try {
+      Path link = Path.of(name);
+      Path real = link.toRealPath();
+      if (!Files.isDirectory(real)) {
+        return Optional.empty();
+      }
+      if (mounts.above(real).equals(mounts.above(link))) {
+        return Optional.of(real);
+      }
+      if (complaint.isEmpty()) {
+        complaint = link + " leads out of this mount: copy the files themselves, with 'cp -rL'";
+      }
+      return Optional.empty();
+    } catch (IOException | InvalidPathException e) {
+      return Optional.empty(); // as for a link to a file, which sealedTarget complains of
+    }
+  }
+
   /** For a command that has found no regular file. */
   void requireSealedTarget() {
     if (!anySealed && !complaint.isEmpty()) {

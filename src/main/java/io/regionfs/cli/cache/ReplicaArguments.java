@@ -21,11 +21,15 @@ import io.regionfs.posix.TerminalText;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -137,6 +141,8 @@ final class ReplicaArguments {
   }
 
   /**
+   * Follows links within the mount. No directory is walked twice, so links in a circle end.
+   *
    * @param checked whether the node checks this user's rights, by the paths
    * @param denied is told of each directory that is left out for these rights
    */
@@ -148,10 +154,18 @@ final class ReplicaArguments {
       Consumer<Blocked> blocked) {
     Map<Long, ReplicaRun.File> files = new LinkedHashMap<>();
     Consumer<ReplicaRun.File> add = file -> files.putIfAbsent(file.inode(), file);
-    for (MountedPath path : paths) {
+    Deque<MountedPath> left = new ArrayDeque<>(paths);
+    Set<Path> walked = new HashSet<>();
+    while (!left.isEmpty()) {
+      MountedPath path = left.remove();
+
       String top = checked ? path.node().control().pathInMount(path.path()) : "";
       int prefix = NativeText.of(path.path().toString()).length();
-      if (Files.isDirectory(path.path())) {
+      if (!Files.isDirectory(path.path())) {
+        add.accept(file(path, checked));
+      } else if (Stream.iterate(path.path(), Objects::nonNull, Path::getParent)
+          .noneMatch(walked::contains)) {
+        walked.add(path.path());
         path.tree()
             .forEachInode(
                 found -> {
@@ -166,12 +180,13 @@ final class ReplicaArguments {
                         .sealedTarget(found.shownPath())
                         .ifPresent(
                             real -> add.accept(file(new MountedPath(path.node(), real), checked)));
+                    links
+                        .directoryTarget(found.shownPath())
+                        .ifPresent(real -> left.add(new MountedPath(path.node(), real)));
                   }
                 },
                 denied)
             .forEach(blocked);
-      } else {
-        add.accept(file(path, checked));
       }
     }
     return List.copyOf(files.values());
