@@ -31,6 +31,7 @@ final class SealedRegion extends ReadOnlyRegion {
   private final AtomicBoolean counted = new AtomicBoolean();
 
   private volatile boolean paged;
+  private volatile boolean closed;
 
   SealedRegion(SealedFiles files, CachedReplicas cached, Attributes file) {
     super(file);
@@ -51,7 +52,27 @@ final class SealedRegion extends ReadOnlyRegion {
 
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    read(offset, readable(offset, length, staging), staging, sink, false);
+  }
+
+  @Override
+  public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
     int count = readable(offset, length, staging);
+    read(offset, count, staging, sink, true);
+    if (size() >= CachedReplica.PIECE_BYTES) {
+      paged = true;
+      cached.onPaged(file, offset, count);
+      if (closed) { // the kernel has had its answer
+        cached.onClosed(file);
+      }
+    }
+  }
+
+  /**
+   * @param lends whether the sink may get a replica's own memory, as {@link CachedReplica#lend}
+   *     says
+   */
+  private void read(long offset, int count, TransferBuffer staging, ReadSink sink, boolean lends) {
     if (count > 0) {
       countMiss();
       if (atKeeper != null && cached.find(file.inode()) == null) {
@@ -64,30 +85,26 @@ final class SealedRegion extends ReadOnlyRegion {
     // Each part arrives at the start of the buffer, so the last one comes first.
     for (long end = offset + count, start; end > offset; end = start) {
       start = Math.max(offset, CachedReplica.startOf(CachedReplica.pieceAt(end - 1)));
-      readInPiece(start, (int) (end - start), staging);
+      int length = (int) (end - start);
+      if (lends && length == count) {
+        readInPiece(start, length, staging, sink);
+        return;
+      }
+      readInPiece(start, length, staging, ReadSink.into(staging, length));
       if (start > offset) {
-        Memory.copy(staging.address(), staging.address() + start - offset, end - start);
+        Memory.copy(staging.address(), staging.address() + start - offset, length);
       }
     }
     sink.accept(staging.address(), count);
   }
 
-  @Override
-  public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    int count = ReadSink.readInto(this, offset, length, staging);
-    if (size() >= CachedReplica.PIECE_BYTES) {
-      paged = true;
-      cached.onPaged(file, offset, count); // after the answer, the file may be closed
-    }
-    sink.accept(staging.address(), count);
-  }
-
-  private void readInPiece(long offset, int length, TransferBuffer staging) {
+  private void readInPiece(long offset, int length, TransferBuffer staging, ReadSink sink) {
     CachedReplica replica = fetched(offset);
-    if (replica != null && replica.read(offset, length, staging)) {
+    if (replica != null && replica.lend(offset, length, staging, sink)) {
       cached.onRead(replica, CachedReplica.pieceAt(offset), length);
     } else {
       upstream.read(offset, length, staging);
+      sink.accept(staging.address(), length);
     }
   }
 
@@ -177,6 +194,7 @@ final class SealedRegion extends ReadOnlyRegion {
 
   @Override
   public void close() {
+    closed = true;
     if (atKeeper != null) {
       atKeeper.close();
     }

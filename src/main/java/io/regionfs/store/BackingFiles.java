@@ -236,29 +236,19 @@ public final class BackingFiles {
   }
 
   /**
-   * Writes a hole within the file. A write needs no zeroed pages, but locks the whole file and
-   * makes no huge page.
+   * Fills a hole within the file through a mapping. A write would lock the whole file, and make no
+   * huge page. It serves where the mapping fails, as before Linux 5.14.
    *
-   * @param alone false if other threads fill the file too
    * @throws FsException ENOSPC when tmpfs is full; the range may have some memory then
    */
-  void fill(int fd, InodeId inode, long offset, long address, int bytes, boolean alone) {
-    if ((alone && !makesHugePages) || !fillMapped(fd, offset, address, bytes)) {
-      write(fd, inode, offset, address, bytes);
-    }
-  }
-
-  private boolean fillMapped(int fd, long offset, long source, int bytes) {
+  void fill(int fd, InodeId inode, long offset, long source, int bytes) {
     long address = mapToFill(fd, offset, bytes);
-    if (address != 0) {
+    if (address == 0) {
+      write(fd, inode, offset, source, bytes);
+    } else {
       Memory.copy(source, address, bytes);
       C.munmap(address, bytes);
     }
-    return address != 0;
-  }
-
-  boolean makesHugePages() {
-    return makesHugePages;
   }
 
   /**

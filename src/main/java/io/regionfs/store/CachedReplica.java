@@ -26,9 +26,6 @@ public final class CachedReplica {
   /** A huge page, so that each piece gets one as it arrives. */
   public static final int PIECE_BYTES = (int) Pages.HUGE_BYTES;
 
-  /** From here on, a system call costs less than the page faults of a mapping. */
-  private static final int LONG_READ_BYTES = 64 << 10;
-
   private final CachedReplicas owner;
   private final LentRegion region;
   private final PieceMemory memory;
@@ -225,25 +222,14 @@ public final class CachedReplica {
    */
   public boolean tryReceive(int index, Consumer<TransferBuffer> source) {
     CachedPiece piece = piece(index);
-    if (piece == null || lengthOf(index) < PIECE_BYTES) {
+    if (piece == null
+        || lengthOf(index) < PIECE_BYTES
+        || !memory.tryReceive(owner.fabric(), startOf(index), piece::isAwaited, source)) {
       return false;
     }
-    try (PieceMemory.Landing landing = tryMap(piece)) {
-      if (landing == null) {
-        return false;
-      }
-      landing.fillBy(source);
-    }
+
     store(piece, () -> memory.publish(startOf(index), startOf(index + 1), piece::isAwaited));
     return true;
-  }
-
-  private PieceMemory.@Nullable Landing tryMap(CachedPiece piece) {
-    try {
-      return memory.tryMap(owner.fabric(), startOf(piece.index), piece::isAwaited);
-    } catch (FsException e) {
-      return null; // put reports it, unless only the registration has failed
-    }
   }
 
   private void store(CachedPiece piece, Runnable inMemory) {
@@ -263,29 +249,46 @@ public final class CachedReplica {
   }
 
   /**
-   * Copies a range within one piece to the start of the buffer. The caller must not get the
-   * replica's own memory: if it wrote that to a file, it could have to evict the replica.
+   * Copies a range within one piece to the start of the buffer.
    *
    * @return false if the piece is not present
    */
   public boolean read(long offset, int length, TransferBuffer buffer) {
+    return lend(offset, length, buffer, ReadSink.into(buffer, length));
+  }
+
+  /**
+   * Passes a range within one piece to the sink, in this replica's own memory if it can. No piece
+   * is freed meanwhile. So the sink must not write to a file, which could have to evict one.
+   *
+   * @return false if the piece is not present, and the sink was not called
+   */
+  public boolean lend(long offset, int length, TransferBuffer staging, ReadSink sink) {
     CachedPiece piece = piece(pieceAt(offset));
     if (evicted || piece == null || piece.state != State.PRESENT) {
       return false;
     }
+    boolean[] lent = {false};
+    ReadSink ifPresent =
+        (address, count) -> {
+          lent[0] = piece.state == State.PRESENT; // otherwise a hole may have been read
+          if (lent[0]) {
+            sink.accept(address, count);
+          }
+        };
     try {
-      if (file.size() < PIECE_BYTES || length >= LONG_READ_BYTES) {
-        region.readUnmapped(offset, length, buffer.address());
+      if (file.size() < PIECE_BYTES) { // for a small file, a mapping would cost more
+        region.readUnmapped(offset, length, staging.address());
+        ifPresent.accept(staging.address(), length);
       } else {
-        region.read(offset, length, buffer, ReadSink.into(buffer, length));
+        region.read(offset, length, staging, ifPresent);
       }
-      return piece.state == State.PRESENT; // otherwise a hole may have been read
     } catch (FsException e) {
-      if (region.hasLostFile() || evicted) {
-        return false;
+      if (lent[0] || !(region.hasLostFile() || evicted)) {
+        throw e;
       }
-      throw e;
     }
+    return lent[0];
   }
 
   /** As {@link Region#passThrough}; null unless the replica is whole. */

@@ -2,17 +2,13 @@ package io.regionfs.store;
 
 import static io.regionfs.store.CachedReplica.PIECE_BYTES;
 
-import io.regionfs.data.MappedBuffer;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.LibC;
 import io.regionfs.verbs.Fabric;
-import java.util.Objects;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The memory of a cached replica. A hole is a missing piece here, and no zeros. So whenever the
@@ -27,11 +23,6 @@ final class PieceMemory {
   /** Guarded by the exclusive lock. */
   private boolean losesPieces;
 
-  /** With fewer processors, threads that write a file in turn are faster than those that map it. */
-  private static final boolean MAPS_IN_PARALLEL = Runtime.getRuntime().availableProcessors() >= 4;
-
-  private final AtomicInteger filling = new AtomicInteger();
-
   PieceMemory(RegionSlot slot, RegionMemory memory, RegionLock lock) {
     this.slot = slot;
     this.memory = memory;
@@ -39,8 +30,8 @@ final class PieceMemory {
   }
 
   /**
-   * Large pieces get their memory and bytes without the lock, and so in parallel. One thread at a
-   * time stores each.
+   * Large pieces get their memory and bytes through a mapping and without the lock, and so in
+   * parallel. One thread at a time stores each.
    *
    * @param awaited asked under the lock, so that no piece is stored after it was freed
    */
@@ -61,83 +52,56 @@ final class PieceMemory {
       lock.unlockExclusive();
     }
     try {
-      boolean alone = filling.incrementAndGet() == 1;
-      if (MAPS_IN_PARALLEL || memory.makesHugePages()) {
-        memory.fill(fd, offset, address, length, alone);
-      } else {
-        synchronized (this) { // at the file's lock in the kernel, waiting threads would spin
-          memory.fill(fd, offset, address, length, true);
-        }
-      }
+      memory.fill(fd, offset, address, length);
     } finally {
-      filling.decrementAndGet();
+
       LibC.INSTANCE.close(fd);
     }
     publish(offset, offset + length, awaited);
   }
 
   /**
-   * Gives memory to a whole piece, so that a transfer can end there. Returns null if a buffer and
-   * {@link #store} cost less, as on a device that would pin each piece.
+   * Has the source write a whole piece into the piece's own memory; {@link #publish} follows. If
+   * the source fails, the memory is freed again.
+   *
+   * @return false if the source was not asked. {@link #store} then needs a buffer, as on a device
+   *     that would pin each piece, or reports why there is no memory
    */
-  @SuppressWarnings("MustBeClosedChecker") // the buffer closes with the result
-  @Nullable Landing tryMap(Fabric fabric, long offset, BooleanSupplier awaited) {
-    if (fabric.pinsFiles() || !(MAPS_IN_PARALLEL || memory.makesHugePages())) {
-      return null;
+  boolean tryReceive(
+      Fabric fabric, long offset, BooleanSupplier awaited, Consumer<TransferBuffer> source) {
+    int fd = fabric.pinsFiles() ? -1 : tryOpen(offset + PIECE_BYTES, awaited);
+    if (fd < 0) {
+      return false;
     }
-    Landing landing;
-    lock.exclusiveToWrite();
-    try {
-      if (!awaited.getAsBoolean()) {
-        return null;
+    boolean filled = false;
+    try (TransferBuffer landing = memory.tryMapToFill(fabric, fd, offset, PIECE_BYTES)) {
+      if (landing != null) {
+        source.accept(landing);
+        filled = true;
       }
-      landing = new Landing(memory.openToFill(offset + PIECE_BYTES), offset);
     } finally {
-      lock.unlockExclusive();
-    }
-    try {
-      long address = memory.mapToFill(landing.fd, offset, PIECE_BYTES);
-      landing.buffer = address == 0 ? null : MappedBuffer.adopt(fabric, address, PIECE_BYTES);
-      return address == 0 ? null : landing;
-    } finally {
-      if (landing.buffer == null) {
-        landing.close();
-      }
-    }
-  }
-
-  /**
-   * The mapped memory of an awaited piece. It is freed unless it was filled; otherwise {@link
-   * #publish} follows.
-   */
-  final class Landing implements AutoCloseable {
-    private final int fd;
-    private final long offset;
-    private @Nullable TransferBuffer buffer;
-    private boolean filled;
-
-    private Landing(int fd, long offset) {
-      this.fd = fd;
-      this.offset = offset;
-    }
-
-    void fillBy(Consumer<TransferBuffer> source) {
-      source.accept(Objects.requireNonNull(buffer));
-      filled = true;
-    }
-
-    @Override
-    public void close() {
       try {
-        if (buffer != null) {
-          buffer.close();
-        }
         if (!filled) {
           memory.cancelFill(fd, offset, PIECE_BYTES);
         }
       } finally {
         LibC.INSTANCE.close(fd);
       }
+    }
+    return filled;
+  }
+
+  /** Returns -1 if the piece is not awaited, or the file cannot be opened. */
+  private int tryOpen(long end, BooleanSupplier awaited) {
+    try {
+      lock.exclusiveToWrite();
+      try {
+        return awaited.getAsBoolean() ? memory.openToFill(end) : -1;
+      } finally {
+        lock.unlockExclusive();
+      }
+    } catch (FsException e) {
+      return -1;
     }
   }
 

@@ -1,11 +1,14 @@
 package io.regionfs.store;
 
+import io.regionfs.data.MappedBuffer;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.verbs.Fabric;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -13,6 +16,7 @@ import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The memory of a region, and the set of the pages that hold memory. Guarded by the region's lock:
@@ -375,17 +379,21 @@ final class RegionMemory {
    * As {@link BackingFiles#fill}. Needs no lock: nobody else touches the pages before {@link
    * #endFill}.
    */
-  void fill(int fd, long offset, long address, int length, boolean alone) {
-    host.files().fill(fd, inode, offset, address, length, alone);
+  void fill(int fd, long offset, long address, int length) {
+    host.files().fill(fd, inode, offset, address, length);
   }
 
-  boolean makesHugePages() {
-    return host.files().makesHugePages();
-  }
-
-  /** As {@link BackingFiles#mapToFill}; like {@link #fill}, without a lock. */
-  long mapToFill(int fd, long offset, int length) {
-    return host.files().mapToFill(fd, offset, length);
+  /**
+   * As {@link BackingFiles#mapToFill}, as the end of transfers; null if that fails. Needs no lock.
+   */
+  @SuppressWarnings("MustBeClosedChecker") // the caller closes it
+  @Nullable TransferBuffer tryMapToFill(Fabric fabric, int fd, long offset, int length) {
+    long address = host.files().mapToFill(fd, offset, length);
+    try {
+      return address == 0 ? null : MappedBuffer.adopt(fabric, address, length);
+    } catch (FsException e) {
+      return null; // the caller takes a buffer that is registered already
+    }
   }
 
   /** Frees the pages of a fill that has failed. */

@@ -14,9 +14,11 @@ import io.regionfs.data.BackingFile;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.posix.Memory;
 import io.regionfs.posix.SpareMemory;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
@@ -24,6 +26,7 @@ import io.regionfs.store.CacheStatus;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
 import io.regionfs.store.LentMemory;
+import io.regionfs.store.PieceClaim;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -164,6 +167,32 @@ class CachedReplicasTest {
     assertThat(bytesFromHomes()).as("no piece goes before it is read").isEqualTo(16 * MIB);
     first.check(host(1));
     second.check(host(1));
+  }
+
+  @Test
+  void aPieceArrivesInItsOwnMemoryAndTheKernelGetsItFromThere() {
+    cluster.useSoftwareDevice();
+    cluster.addAll(2, 16 * MIB);
+    ModelFile file = made.sealed(host(0), InodeId.ROOT, 4 * MIB);
+    Attributes attributes = host(1).files().attributes(file.inode);
+    CachedReplica replica =
+        Objects.requireNonNull(
+            host(1)
+                .lent()
+                .cached()
+                .admit(PieceClaim.of(attributes, 1, PieceClaim.Reason.NEEDED), null));
+    assertThat(replica.tryReceive(1, piece -> Memory.putByte(piece.address() + 5, (byte) 7)))
+        .isTrue();
+
+    List<Long> addresses = new ArrayList<>();
+    try (OpenFile mapped = host(1).files().open(file.inode, O_RDONLY, CALLER);
+        TransferBuffer buffer = host(1).files().newBuffer(MIB)) {
+      for (int at = 2 * MIB; at < 4 * MIB; at += MIB) {
+        mapped.readPages(at, MIB, buffer, (address, count) -> addresses.add(address));
+      }
+    }
+    assertThat(addresses.get(1) - addresses.get(0)).as("in one mapping").isEqualTo(MIB);
+    assertThat(Memory.getByte(addresses.get(0) + 5)).isEqualTo((byte) 7);
   }
 
   @Test

@@ -92,6 +92,11 @@ public final class SimulatedCluster implements AutoCloseable {
     operator = new Operator(transportsOf(own, null), service());
   }
 
+  /** As {@link #useAtomics}. */
+  public void useSoftwareDevice() {
+    device = new SimulatedFabric.Device(device.atomics(), false);
+  }
+
   /** Replaces the seed's choice, for the processes that start from now on. */
   public void useAtomics(Atomics atomics) {
     device = new SimulatedFabric.Device(atomics, device.worksAlone());
