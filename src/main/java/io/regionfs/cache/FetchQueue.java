@@ -43,11 +43,11 @@ final class FetchQueue {
         () -> (int) (window.bytes() / FlightWindow.REQUEST_BYTES));
   }
 
-  /** Whether one request to the source can bring a <i>batch</i> of several adjacent pieces. */
-  boolean hasBatches() {
-    return batchPieces > 1;
+  Workers threads() {
+    return threads;
   }
 
+  /** How many adjacent pieces, a <i>batch</i>, one request to the source can bring. */
   int batchPieces() {
     return batchPieces;
   }

@@ -3,16 +3,21 @@ package io.regionfs.cache;
 import io.regionfs.data.IdleBuffers;
 import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
-import io.regionfs.model.Attributes;
+import io.regionfs.model.InodeId;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.FlightWindow;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** The threads and buffers with which pieces are fetched. */
 final class FetchThreads implements AutoCloseable {
@@ -35,14 +40,14 @@ final class FetchThreads implements AutoCloseable {
    */
   private final Workers demanded;
 
-  private final Workers background;
-
-  /** For files with an origin, which may hang. */
-  private final Workers loading;
-
   private final Environment environment;
   private final FetchQueue sealed;
-  private final FetchQueue directories;
+
+  /** By their top directories. Each has threads of its own, because an origin may hang. */
+  private final Map<InodeId, FetchQueue> caches = new ConcurrentHashMap<>();
+
+  private volatile boolean closed;
+
   private final IdleBuffers buffers;
 
   @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
@@ -50,11 +55,9 @@ final class FetchThreads implements AutoCloseable {
     int threads = Math.max(LEAST_BACKGROUND_THREADS, environment.processors());
     int streams = Math.max(LEAST_STREAMS, Math.min(MOST_STREAMS, environment.processors() / 2));
     this.demanded = new Workers(environment, "cache-fetch", Integer.MAX_VALUE);
-    this.background = new Workers(environment, "cache-fill", threads);
-    this.loading = new Workers(environment, "cache-load", Math.max(threads, 2 * ORIGIN_STREAMS));
     this.environment = environment;
-    this.sealed = FetchQueue.ofPieces(background, streams);
-    this.directories = FetchQueue.ofPieces(loading, ORIGIN_STREAMS);
+    this.sealed = FetchQueue.ofPieces(new Workers(environment, "cache-fill", threads), streams);
+
     this.buffers = new IdleBuffers(() -> regions.newBuffer(CachedReplica.PIECE_BYTES), 3 * threads);
   }
 
@@ -67,14 +70,30 @@ final class FetchThreads implements AutoCloseable {
             .toArray(CompletableFuture<?>[]::new));
   }
 
-  /** For a file that is fetched piece by piece. */
-  FetchQueue queueOfPieces(Attributes file) {
-    return file.hasOrigin() ? directories : sealed;
+  /** For the files that have a home. */
+  FetchQueue queueOfHomes() {
+    return sealed;
   }
 
-  FetchQueue newBucketQueue() {
-    return FetchQueue.ofBucket(
-        loading, FlightWindow.ofHost(environment.processors(), environment::nanos));
+  /**
+   * @param isBucket asked once for each cache; it may wait
+   */
+  FetchQueue queueOf(InodeId top, Predicate<InodeId> isBucket) {
+    FetchQueue known = caches.get(top);
+    if (known != null) {
+      return known;
+    }
+    int processors = environment.processors();
+    Workers own = new Workers(environment, "cache-load", Math.max(processors, 2 * ORIGIN_STREAMS));
+    FetchQueue made =
+        isBucket.test(top)
+            ? FetchQueue.ofBucket(own, FlightWindow.ofHost(processors, environment::nanos))
+            : FetchQueue.ofPieces(own, ORIGIN_STREAMS);
+    known = caches.putIfAbsent(top, made);
+    if (closed) {
+      own.close();
+    }
+    return known != null ? known : made;
   }
 
   /** For pieces that somebody waits for. */
@@ -93,11 +112,15 @@ final class FetchThreads implements AutoCloseable {
 
   @Override
   public void close() {
-    background.close();
-    loading.close();
+    closed = true;
+    List<Workers> all =
+        Stream.concat(Stream.of(sealed), caches.values().stream())
+            .map(FetchQueue::threads)
+            .toList();
+    all.forEach(Workers::close);
     demanded.closeAndAwait(CLOSING);
-    background.closeAndAwait(CLOSING);
-    loading.closeAndAwait(CLOSING);
+    all.forEach(threads -> threads.closeAndAwait(CLOSING));
+
     buffers.close();
   }
 }

@@ -260,6 +260,11 @@ public final class OriginFiles {
         one.setCachedBytes(one.getCachedBytes() + replica.presentBytes());
       }
     }
+    origins
+        .troubles()
+        .forEach(
+            (top, text) ->
+                all.computeIfAbsent(top, key -> CacheCounts.newBuilder()).setUnreachable(text));
     Map<Long, CacheCounts> built = new HashMap<>();
     all.forEach((top, one) -> built.put(top.value(), one.build()));
     return built;

@@ -60,11 +60,15 @@ final class PieceAdmission {
    * on here.
    */
   void onOpen(Attributes file) {
-    if (files.queueOf(file).hasBatches()) {
+    if (hasBatches(file)) {
       long before = history.takeReadWholeSince(files.environment().nanos() - READING_NANOS);
       admitAhead(file, 0, SURE_LEAD * before, true);
     }
     admitStart(file);
+  }
+
+  private boolean hasBatches(Attributes file) {
+    return file.size() > PIECE_BYTES && files.queueOf(file).batchPieces() > 1;
   }
 
   private void admitStart(Attributes file) {
@@ -76,7 +80,7 @@ final class PieceAdmission {
     CachedReplica replica = cached.find(file.inode());
     if (replica != null && replica.isWhole()) {
       cached.credit().earn(2L * LEAST_READ_BYTES);
-      if (files.queueOf(file).hasBatches()) {
+      if (hasBatches(file)) {
         long unused = runWith(file, offset, length);
       }
       return;
@@ -91,7 +95,7 @@ final class PieceAdmission {
   private long runWith(Attributes file, long offset, int length) {
     long now = files.environment().nanos();
     long run = history.onRead(file.inode(), offset, length, now);
-    if (offset + length == file.size() && files.queueOf(file).hasBatches()) {
+    if (offset + length == file.size() && hasBatches(file)) {
       // Reads that overtake each other can split a run.
       long longest = history.longestRunSince(file.inode(), now - READING_NANOS);
       if (longest > SURE_RUN_BYTES || isFromStart(file.size(), longest)) {
@@ -184,7 +188,7 @@ final class PieceAdmission {
   /** Admits a multiple of what has been read in sequence, behind the read. */
   private void readAhead(Attributes file, long end, long run) {
     long lead = 2 * run;
-    if (isFromStart(end, run) && files.queueOf(file).hasBatches()) {
+    if (isFromStart(end, run) && hasBatches(file)) {
       lead = run < SURE_START_BYTES ? 0 : Math.max(REQUEST_BYTES, SURE_LEAD * run);
     }
     admitAhead(file, CachedReplica.pieceAt(end - 1) + 1, lead, run > PIECE_BYTES);

@@ -20,7 +20,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -57,22 +56,33 @@ final class Prefetches implements AutoCloseable {
   private final Environment environment;
   private final Metadata metadata;
   private final SealedFiles files;
-  private final Workers threads;
-  private final Map<Key, Task> tasks = new ConcurrentHashMap<>();
 
-  /** The tickets of the prefetches that are larger than this host. */
-  private final Set<Long> tooLarge = ConcurrentHashMap.newKeySet();
+  /** By their tickets. */
+  private final Map<Long, Run> runs = new ConcurrentHashMap<>();
 
-  /** The size of the smallest file of a prefetch that a host has had no room for. */
-  private final Map<HostOf, Long> refused = new ConcurrentHashMap<>();
+  private volatile boolean closed;
 
-  private record HostOf(long ticket, NodeId host) {}
+  /** One command. It has threads of its own, because another one's origin may hang. */
+  private final class Run {
+    final long ticket;
+    final Workers threads = new Workers(environment, "cache-prefetch", THREADS);
+    final Map<InodeId, Task> tasks = new ConcurrentHashMap<>();
 
-  private record Key(long ticket, InodeId inode) {}
+    /** The size of the smallest file that a host has had no room for. */
+    final Map<NodeId, Long> refused = new ConcurrentHashMap<>();
+
+    /** Whether its files are larger than this host. */
+    volatile boolean tooLarge;
+
+    volatile long askedNanos;
+
+    Run(long ticket) {
+      this.ticket = ticket;
+    }
+  }
 
   Prefetches(Environment environment, Metadata metadata, SealedFiles files) {
     this.environment = environment;
-    this.threads = new Workers(environment, "cache-prefetch", THREADS);
     this.metadata = metadata;
     this.files = files;
   }
@@ -80,22 +90,34 @@ final class Prefetches implements AutoCloseable {
   /** Completes when all files are finished, or with their progress after a moment. */
   CompletableFuture<CacheReply> ask(Prefetch prefetch) {
     files.origins().prefetching(prefetch.getBytesLeft());
+    Run run =
+        runs.compute(
+            prefetch.getTicket(),
+            (ticket, known) -> {
+              Run asking = known != null ? known : new Run(ticket);
+              asking.askedNanos = environment.nanos();
+              return asking;
+            });
+    if (closed) {
+      run.threads.close();
+    }
+    if (!files.origins().couldHold(prefetch.getBytesLeft())) {
+      run.tooLarge = true;
+    }
     List<Task> asked = new ArrayList<>();
     List<Task> added = new ArrayList<>();
     for (long inode : prefetch.getInodesList()) {
       Task task =
-          tasks.computeIfAbsent(
-              new Key(prefetch.getTicket(), new InodeId(inode)),
+          run.tasks.computeIfAbsent(
+              new InodeId(inode),
               key -> {
-                added.add(new Task(key));
+                added.add(new Task(run, key));
                 return added.get(added.size() - 1);
               });
       task.askedNanos = environment.nanos();
       asked.add(task);
     }
-    if (!files.origins().couldHold(prefetch.getBytesLeft())) {
-      tooLarge.add(prefetch.getTicket());
-    }
+
     for (int from = 0; from < added.size(); from += JOINED_TOGETHER) {
       new Batch(added.subList(from, Math.min(added.size(), from + JOINED_TOGETHER))).start();
     }
@@ -117,22 +139,32 @@ final class Prefetches implements AutoCloseable {
   }
 
   boolean isEmpty() {
-    return tasks.isEmpty();
+    return runs.isEmpty();
   }
 
   void forgetAbandoned() {
-    tasks.values().removeIf(task -> environment.nanos() - task.askedNanos > ABANDONED_NANOS);
-    tooLarge.removeIf(this::isOver);
-    refused.keySet().removeIf(host -> isOver(host.ticket));
+    for (long ticket : runs.keySet()) {
+      runs.computeIfPresent(
+          ticket,
+          (key, run) -> {
+            run.tasks.values().removeIf(task -> isAbandoned(task.askedNanos));
+            if (!isAbandoned(run.askedNanos)) {
+              return run;
+            }
+            run.threads.close(); // or each command that an origin has outlasted would leave threads
+            return null;
+          });
+    }
   }
 
-  private boolean isOver(long ticket) {
-    return tasks.keySet().stream().noneMatch(key -> key.ticket == ticket);
+  private boolean isAbandoned(long askedNanos) {
+    return environment.nanos() - askedNanos > ABANDONED_NANOS;
   }
 
   @Override
   public void close() {
-    threads.closeAndAwait(FetchThreads.CLOSING);
+    closed = true;
+    runs.values().forEach(run -> run.threads.closeAndAwait(FetchThreads.CLOSING));
   }
 
   /** Tasks whose first one asks the keepers for all that this host will load itself. */
@@ -148,7 +180,7 @@ final class Prefetches implements AutoCloseable {
 
     void start() {
       for (Task task : members) {
-        var unused = task.outcome.completeAsync(() -> task.run(this), threads);
+        var unused = task.outcome.completeAsync(() -> task.run(this), task.run.threads);
       }
     }
 
@@ -181,13 +213,15 @@ final class Prefetches implements AutoCloseable {
   }
 
   private final class Task {
-    private final Key key;
+    private final Run run;
+    private final InodeId inode;
     private final CompletableFuture<CacheOutcome> outcome = new CompletableFuture<>();
     private volatile long askedNanos = environment.nanos();
     private volatile @Nullable CachedReplica replica;
 
-    Task(Key key) {
-      this.key = key;
+    Task(Run run, InodeId inode) {
+      this.run = run;
+      this.inode = inode;
     }
 
     CacheOutcome progress() {
@@ -201,7 +235,7 @@ final class Prefetches implements AutoCloseable {
       try {
         return finished.setBytes(fetch(batch)).build();
       } catch (FsException e) {
-        LOG.debug("File {} is not prefetched: {}", key.inode, e.getMessage());
+        LOG.debug("File {} is not prefetched: {}", inode, e.getMessage());
         boolean gone = e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;
         return finished
             .setError(gone ? "it has changed or is gone: run the command again" : e.detail())
@@ -211,17 +245,17 @@ final class Prefetches implements AutoCloseable {
 
     /** Begins the replica of a small file of a cache. Null if there is nothing to fetch. */
     @Nullable CachedReplica beginIfSmall() {
-      Attributes file = metadata.attributes(key.inode);
+      Attributes file = metadata.attributes(inode);
       if (!file.hasOrigin() || file.size() == 0 || file.size() > CachedReplica.PIECE_BYTES) {
         return null;
       }
-      CachedReplica begun = files.admit(PieceClaim.prefetch(file, key.ticket));
+      CachedReplica begun = files.admit(PieceClaim.prefetch(file, run.ticket));
       replica = begun;
       return begun == null || begun.isWhole() ? null : begun;
     }
 
     private void requireAsked() {
-      if (environment.nanos() - askedNanos > ABANDONED_NANOS) {
+      if (isAbandoned(askedNanos)) {
         CachedReplica begun = replica;
         if (begun != null) {
           begun.evictIfEmpty();
@@ -233,7 +267,7 @@ final class Prefetches implements AutoCloseable {
     /** Returns the file's size, or 0 if this host does not have all of it. */
     private long fetch(Batch batch) {
       requireAsked();
-      Attributes file = metadata.attributes(key.inode);
+      Attributes file = metadata.attributes(inode);
       if (!file.isSealed()) {
         throw new FsException(
             Errno.EINVAL,
@@ -251,11 +285,11 @@ final class Prefetches implements AutoCloseable {
         loadSpread(file);
         return 0;
       }
-      boolean leftToKeeper = tooLarge.contains(key.ticket) && files.origins().leavesToKeeper(file);
+      boolean leftToKeeper = run.tooLarge && files.origins().leavesToKeeper(file);
       if (leftToKeeper && loadElsewhere(file)) {
         return 0;
       }
-      if (loadHere(PieceClaim.prefetch(file, key.ticket))) {
+      if (loadHere(PieceClaim.prefetch(file, run.ticket))) {
         return file.size();
       }
       if ((leftToKeeper || !loadElsewhere(file)) && !spillOver(file)) {
@@ -271,7 +305,7 @@ final class Prefetches implements AutoCloseable {
         return false;
       }
       replica = filling;
-      if (!tooLarge.contains(key.ticket)) {
+      if (!run.tooLarge) {
         filling.onWholePrefetch();
       }
       for (int piece = claim.first(); piece < claim.end(); piece++) {
@@ -289,7 +323,7 @@ final class Prefetches implements AutoCloseable {
 
     /** Loads each piece at its keeper, or here if that is full. */
     private void loadSpread(Attributes file) {
-      try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
+      try (Upstream upstream = new Upstream(files, file, 0, run.ticket)) {
         List<Integer> firsts = IntStream.range(0, FetchThreads.ORIGIN_STREAMS).boxed().toList();
         CompletableFuture<Void> all =
             FetchThreads.forEach(
@@ -309,7 +343,7 @@ final class Prefetches implements AutoCloseable {
           piece += FetchThreads.ORIGIN_STREAMS) {
         requireAsked();
         if (upstream.awaitPeer(piece) == null
-            && !loadHere(PieceClaim.prefetch(file, piece, key.ticket))) {
+            && !loadHere(PieceClaim.prefetch(file, piece, run.ticket))) {
           throw noRoom();
         }
       }
@@ -317,7 +351,7 @@ final class Prefetches implements AutoCloseable {
 
     /** A cache may be larger than one host. What counts is that its files leave the origin. */
     private boolean loadElsewhere(Attributes file) {
-      try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
+      try (Upstream upstream = new Upstream(files, file, 0, run.ticket)) {
         return file.hasOrigin() && upstream.awaitPeers();
       }
     }
@@ -326,18 +360,17 @@ final class Prefetches implements AutoCloseable {
     private boolean spillOver(Attributes file) {
       for (NodeId host :
           file.hasOrigin() ? files.peers().spares(file.inode()) : List.<NodeId>of()) {
-        HostOf asked = new HostOf(key.ticket, host);
-        if (file.size() >= refused.getOrDefault(asked, Long.MAX_VALUE)) {
+        if (file.size() >= run.refused.getOrDefault(host, Long.MAX_VALUE)) {
           continue;
         }
-        List<CachedAt> copies = files.peers().loadAt(host, file.inode(), key.ticket);
+        List<CachedAt> copies = files.peers().loadAt(host, file.inode(), run.ticket);
         if (!copies.isEmpty()) {
-          try (Upstream upstream = new Upstream(files, file, 0, key.ticket)) {
+          try (Upstream upstream = new Upstream(files, file, 0, run.ticket)) {
             upstream.joined(copies);
             return upstream.awaitPeers();
           }
         }
-        refused.merge(asked, file.size(), Math::min);
+        run.refused.merge(host, file.size(), Math::min);
       }
       return false;
     }

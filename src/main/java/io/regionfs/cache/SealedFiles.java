@@ -51,9 +51,6 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   /** By the numbers of their replicas. */
   private final Map<Long, Fetch> fetches = new ConcurrentHashMap<>();
 
-  /** By the top directories of caches. */
-  private final Map<InodeId, FetchQueue> queues = new ConcurrentHashMap<>();
-
   private final ReplicaAudit audit;
   private final Prefetches prefetches;
   private final CacheCalls calls;
@@ -136,17 +133,9 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
 
   /** May wait for the metadata service. */
   FetchQueue queueOf(Attributes file) {
-    if (!file.hasOrigin() || file.size() <= CachedReplica.PIECE_BYTES) {
-      return threads.queueOfPieces(file);
-    }
-    InodeId top = origins.cacheOf(file.inode());
-    FetchQueue known = queues.get(top);
-    if (known != null) {
-      return known;
-    }
-    boolean bucket = origins.isBucket(top);
-    return queues.computeIfAbsent(
-        top, key -> bucket ? threads.newBucketQueue() : threads.queueOfPieces(file));
+    return file.hasOrigin()
+        ? threads.queueOf(origins.cacheOf(file.inode()), origins::isBucket)
+        : threads.queueOfHomes();
   }
 
   KeeperReads keeperReads() {

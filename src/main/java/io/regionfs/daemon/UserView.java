@@ -12,6 +12,7 @@ import io.regionfs.admin.QuotaMessages;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.FsException;
 import io.regionfs.monitor.ActivityReport;
+import io.regionfs.monitor.Troubles;
 import io.regionfs.posix.NativeText;
 import java.util.List;
 import java.util.Objects;
@@ -88,7 +89,7 @@ record UserView(
         visibleCaches(all, paths),
         all.metadata(),
         all.hurtFiles(),
-        all.trouble());
+        all.trouble().stream().filter(one -> !Troubles.namesOrigin(one)).toList());
   }
 
   private static List<ActivityReply.FileUse> visible(

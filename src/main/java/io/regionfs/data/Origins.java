@@ -2,6 +2,7 @@ package io.regionfs.data;
 
 import io.regionfs.model.InodeId;
 import java.time.Duration;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +25,11 @@ public interface Origins {
 
   /** The top directory of the file's cache. */
   InodeId cacheOf(InodeId file);
+
+  /**
+   * What to tell the user of each cache whose origin keeps a read waiting, by its top directory.
+   */
+  Map<InodeId, String> troubles();
 
   /** How long a read may wait; null: without limit. */
   @Nullable Duration timeout();

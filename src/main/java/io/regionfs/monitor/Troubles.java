@@ -11,7 +11,10 @@ import io.regionfs.model.Sizes;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.proto.Activity;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +24,8 @@ import org.jspecify.annotations.Nullable;
 public record Troubles(Deployment deployment) {
   /** Writes fail when the rest is used up. */
   private static final double NEARLY_FULL = 0.95;
+
+  private static final String ORIGIN = "the origin ";
 
   /**
    * @param files null if the metadata service has not counted them
@@ -57,7 +62,35 @@ public record Troubles(Deployment deployment) {
         addFiles(host.node(), comeback(host.node(), hosts), files, found);
       }
     }
+    addOrigins(hosts, found);
     return found;
+  }
+
+  /** Whether it has the path of an origin, which not every user may see. */
+  public static boolean namesOrigin(Trouble trouble) {
+    return trouble.text().startsWith(ORIGIN);
+  }
+
+  /** All hosts wait for a hung origin, so it is named once. */
+  private static void addOrigins(List<ClusterActivity.Host> hosts, List<Trouble> found) {
+    Set<Long> named = new HashSet<>();
+    for (ClusterActivity.Host host : hosts) {
+      Activity activity =
+          Objects.requireNonNullElse(host.activity(), Activity.getDefaultInstance());
+      activity
+          .getOriginsMap()
+          .forEach(
+              (cache, counts) -> {
+                if (!counts.getUnreachable().isEmpty() && named.add(cache)) {
+                  found.add(
+                      Trouble.of(
+                          host.node().name(),
+                          ORIGIN + counts.getUnreachable(),
+                          Remedy.of(
+                              "check its server and the way there; files in memory and other caches stay readable")));
+                }
+              });
+    }
   }
 
   private void addLiving(ClusterActivity.Host host, List<Trouble> found) {

@@ -26,6 +26,7 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -77,6 +78,10 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   private final Map<CacheAt, Long> failedAt = new ConcurrentHashMap<>();
   private final Map<InodeId, Long> warnedAt = new ConcurrentHashMap<>();
+
+  /** The running ones, with the top directories of their caches. */
+  private final Map<OriginSearch, InodeId> searches = new ConcurrentHashMap<>();
+
   private volatile @Nullable Own own;
   private volatile boolean closed;
 
@@ -122,6 +127,13 @@ public final class OriginClient implements Origins, AutoCloseable {
   @Override
   public @Nullable Duration timeout() {
     return timeout;
+  }
+
+  @Override
+  public Map<InodeId, String> troubles() {
+    Map<InodeId, String> all = new HashMap<>();
+    searches.forEach((search, top) -> search.trouble().ifPresent(text -> all.put(top, text)));
+    return all;
   }
 
   @Override
@@ -291,6 +303,7 @@ public final class OriginClient implements Origins, AutoCloseable {
       InodeId top, InodeId subject, OriginSearch.Call call, @Nullable Duration limit) {
     CacheRecord cache = recordOf(top);
     OriginSearch search = new OriginSearch(environment, cache, call, limit);
+    searches.put(search, top);
     try {
       while (true) {
         Answer answer =
@@ -311,6 +324,8 @@ public final class OriginClient implements Origins, AutoCloseable {
       throw interrupted(e);
     } catch (FsException e) {
       throw e.errno() == Errno.EINTR ? e : warned(top, e);
+    } finally {
+      searches.remove(search);
     }
   }
 

@@ -9,6 +9,7 @@ import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +22,7 @@ final class OriginSearch {
   static final Duration PAUSE = Duration.ofMillis(200);
 
   private static final Duration FIRST_WAIT = Duration.ofSeconds(8);
+  private static final Duration TROUBLE = Duration.ofSeconds(10);
   private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
 
   /** A bucket may refuse hosts by their address. It has admitted the one that added the cache. */
@@ -137,6 +139,17 @@ final class OriginSearch {
     return closing || (silent.isEmpty() && !isOverdue())
         ? new FsException(Errno.ENXIO, "no host can read " + origin + why)
         : new FsException(Errno.ETIMEDOUT, origin + " does not answer" + why);
+  }
+
+  /** Empty until the search has lasted long. For any thread. */
+  Optional<String> trouble() {
+    return environment.nanos() - startNanos < TROUBLE.toNanos()
+        ? Optional.empty()
+        : Optional.of(
+            cache.getOrigin()
+                + " has kept a read waiting for more than "
+                + TROUBLE.toSeconds()
+                + " s");
   }
 
   boolean isOverdue() {

@@ -12,6 +12,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.admin.ReplicaMessages;
+import io.regionfs.bucket.BucketException;
+import io.regionfs.cache.OriginFiles;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
@@ -26,6 +28,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -96,6 +99,31 @@ class OriginCacheTest {
       assertThat(cache.read(third, "f" + i)).isEqualTo(files.get(i));
     }
     assertThat(cache.listed(first).loadedBytes()).isEqualTo(70 * 10_000);
+  }
+
+  @Test
+  void aHungOriginDelaysNoOtherCacheAndIsNamedUntilItAnswers() throws Exception {
+    write(3, 2 * MIB + 1);
+    TestCache healthy = add();
+    IntStream.range(0, 40).forEach(i -> cluster.bucket.sizes.put("f" + i, 1000L));
+    TestCache hung = new TestCache(cluster, first);
+    hung.refresh(first);
+    cluster.bucket.failures = host -> Optional.of(BucketException.Kind.UNAVAILABLE);
+    var waiting = cluster.inBackground(() -> operator.prefetch(second, inodes(hung, 40), MIB));
+    cluster.pass(Duration.ofSeconds(11));
+
+    long start = cluster.environment().nanos();
+    assertThat(operator.prefetch(second, inodes(healthy, 3), 7 * MIB))
+        .allMatch(outcome -> outcome.error().isEmpty());
+    assertThat(Duration.ofNanos(cluster.environment().nanos() - start))
+        .isLessThan(Duration.ofSeconds(1));
+    OriginFiles files = second.node().core().home().sealed().origins();
+    assertThat(files.counts(hung.top).getUnreachable()).startsWith("s3://data").contains("waiting");
+    assertThat(files.counts(healthy.top).getUnreachable()).isEmpty();
+
+    cluster.bucket.failures = host -> Optional.empty();
+    assertThat(cluster.join(waiting)).allMatch(outcome -> outcome.error().isEmpty());
+    assertThat(files.counts(hung.top).getUnreachable()).isEmpty();
   }
 
   @Test

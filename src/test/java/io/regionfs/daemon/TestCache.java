@@ -53,7 +53,7 @@ final class TestCache {
   TestCache(SimulatedCluster cluster, NodeHost host) {
     this.cluster = cluster;
     this.origin = Path.of("");
-    this.top = host.files().makeDirectory(InodeId.ROOT, Name.of("cache"), 0755, CALLER).inode();
+    this.top = host.files().makeDirectory(InodeId.ROOT, Name.of("bucket"), 0755, CALLER).inode();
     host.files().sync();
     var unused =
         host.caches()

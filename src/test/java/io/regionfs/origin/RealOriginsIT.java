@@ -9,6 +9,8 @@ import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.Shell;
+import io.regionfs.threads.SystemEnvironment;
+import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -17,6 +19,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -186,6 +189,33 @@ class RealOriginsIT {
     assertThat(waited).isLessThan(Duration.ofSeconds(20));
     assertThat(impatient.resolve("cache/12")).hasContent("12");
     mounts.end(impatient);
+  }
+
+  @Test
+  void aHungOriginDelaysNoOtherCacheAndStatusNamesIt() throws Exception {
+    sh("mkdir healthy; truncate -s 40M healthy/f; truncate -s 12M $(seq -f served/%g 20)");
+    Process server = mountRclone("--uid=0");
+    add("--memory", "400M");
+    mounts
+        .regionfs("cache", "add", mounts.directory.resolve("healthy"), mnt.resolve("other"))
+        .succeeded();
+
+    sh("kill -STOP " + server.pid());
+    try (Workers background = new Workers(SystemEnvironment.ofProcess(), "hung-prefetch", 1)) {
+      var waiting = new FutureTask<>(() -> mounts.regionfs("prefetch", mnt.resolve("cache")));
+      background.execute(waiting);
+      await(
+          "status names the origin",
+          () ->
+              mounts.regionfs("status", mnt).out().contains("the origin " + origin + " has kept"));
+
+      assertThat(mounts.regionfs("prefetch", mnt.resolve("other")).succeeded().out())
+          .contains("1 file with 40");
+      assertThat(waiting).isNotDone();
+      sh("kill -CONT " + server.pid());
+      assertThat(waiting.get().succeeded().out()).contains("20 files");
+    }
+    mounts.regionfs("status", mnt).succeeded();
   }
 
   @Test
