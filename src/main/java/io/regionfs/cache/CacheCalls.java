@@ -119,7 +119,7 @@ public final class CacheCalls {
     }
     // Hosts that disagree on a span's keeper must not wait for each other.
     boolean waits =
-        replica.nextAwaited(0) < replica.pieces()
+        replica.awaitsAny()
             && (!files.peers().isSpread(replica.file())
                 || files.origins().keeps(replica.file(), CachedReplica.pieceAt(range.getOffset())));
     Fetch fetch = waits ? files.fetchOf(replica) : null;
@@ -153,8 +153,8 @@ public final class CacheCalls {
       throw new FsException(
           Errno.EIO, failure == null ? "the cached copy was evicted" : failure.toString());
     }
-    if (ready && replica.file().hasOrigin()) {
-      cached.onRead(replica, CachedReplica.pieceAt(range.getOffset()), range.getLength());
+    if (ready) {
+      cached.onReadByPeer(replica, CachedReplica.pieceAt(range.getOffset()), range.getLength());
     }
     CacheReply.Builder reply = CacheReply.newBuilder();
     if (range.getOffset() == 0) {

@@ -49,7 +49,7 @@ final class Departures {
     try (Workers farewells = new Workers(environment, "cache-leave", Integer.MAX_VALUE)) {
       CacheCall call = CacheCall.newBuilder().setLeave(peers.self().value()).build();
       CompletableFuture<Void> told =
-          FetchThreads.forEach(
+          SealedFiles.forEach(
               watchers, host -> peers.regions().tellCache(host, call.toBuilder()), farewells);
       boolean unused = environment.await(told, FAREWELL);
     } catch (InterruptedException e) {

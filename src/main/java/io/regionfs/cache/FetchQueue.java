@@ -1,8 +1,10 @@
 package io.regionfs.cache;
 
 import static io.regionfs.store.CachedReplica.PIECE_BYTES;
+import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.threads.Environment;
 import io.regionfs.threads.FlightWindow;
 import io.regionfs.threads.FlightWindow.Flight;
 import io.regionfs.threads.Workers;
@@ -12,10 +14,17 @@ import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 
 /**
- * Runs the background streams of the files of one source in turn, as far as its window allows. Safe
- * for use by many threads; its monitor comes after that of a {@link Fetch}.
+ * Runs the background streams of the files of one cache, or of all that have a home. They take
+ * turns, as far as its window allows. Each queue has threads of its own, because an origin may
+ * hang. Safe for use by many threads; its monitor comes after that of a {@link Fetch}.
  */
 final class FetchQueue {
+  /** A directory may take 100 ms to answer. */
+  static final int ORIGIN_STREAMS = 16;
+
+  /** So that a piece is on the wire while others are asked for and stored. */
+  private static final int LEAST_STREAMS = 3;
+
   private final Workers threads;
   private final FlightWindow window;
   private final int batchPieces;
@@ -31,16 +40,25 @@ final class FetchQueue {
     this.streams = streams;
   }
 
-  static FetchQueue ofPieces(Workers threads, int streams) {
-    return new FetchQueue(threads, FlightWindow.unlimited(), 1, () -> streams);
+  /** Each stream takes one of the places for calls at a peer. */
+  static FetchQueue ofHomes(Environment environment, int threads) {
+    int streams =
+        Math.max(LEAST_STREAMS, Math.min(RangeWaits.MOST_WAITING, environment.processors() / 2));
+    return new FetchQueue(
+        new Workers(environment, "cache-fill", threads),
+        FlightWindow.unlimited(),
+        1,
+        () -> streams);
   }
 
-  static FetchQueue ofBucket(Workers threads, FlightWindow window) {
-    return new FetchQueue(
-        threads,
-        window,
-        FlightWindow.REQUEST_BYTES / PIECE_BYTES,
-        () -> (int) (window.bytes() / FlightWindow.REQUEST_BYTES));
+  static FetchQueue ofCache(Environment environment, boolean bucket) {
+    int processors = environment.processors();
+    Workers own = new Workers(environment, "cache-load", Math.max(processors, 2 * ORIGIN_STREAMS));
+    FlightWindow window = FlightWindow.ofHost(processors, environment::nanos);
+    return bucket
+        ? new FetchQueue(
+            own, window, REQUEST_BYTES / PIECE_BYTES, () -> (int) (window.bytes() / REQUEST_BYTES))
+        : new FetchQueue(own, FlightWindow.unlimited(), 1, () -> ORIGIN_STREAMS);
   }
 
   Workers threads() {

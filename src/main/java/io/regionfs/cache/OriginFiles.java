@@ -30,11 +30,11 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What differs for the sealed files that have an origin instead of a home. A file's tracker is also
@@ -117,19 +117,17 @@ public final class OriginFiles {
     }
     CompletableFuture<Void> check =
         CompletableFuture.runAsync(() -> origins.prepare(file, Duration.ZERO), files.demanded());
+
     try {
-      if (!environment.await(check, CHECK)) {
-        overdue.put(top, check);
-        var unused = check.whenComplete((done, failure) -> overdue.remove(top, check));
+      files.await(file, environment.completeAfter(check.thenApply(done -> true), CHECK, false));
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENXIO && e.errno() != Errno.ETIMEDOUT) {
+        throw e;
       }
-      check.getNow(null);
-    } catch (InterruptedException e) {
-      throw SealedFiles.interrupted(file, e);
-    } catch (CompletionException e) {
-      FsException failure = SealedFiles.failure(e);
-      if (failure.errno() != Errno.ENXIO && failure.errno() != Errno.ETIMEDOUT) {
-        throw failure;
-      }
+    }
+    if (!check.isDone()) {
+      overdue.put(top, check);
+      var unused = check.whenComplete((done, failure) -> overdue.remove(top, check));
     }
   }
 
@@ -158,10 +156,7 @@ public final class OriginFiles {
    * push out files that only this host has.
    */
   boolean leavesToKeeper(Attributes file) {
-    return file.hasOrigin()
-        && !loadsItself()
-        && !keeps(file, 0)
-        && cached.find(file.inode()) == null;
+    return !loadsItself() && !keeps(file, 0) && cached.find(file.inode()) == null;
   }
 
   /** Whether this host loads the piece from an origin for the cluster. */
@@ -169,20 +164,29 @@ public final class OriginFiles {
     return file.hasOrigin() && files.peers().keeperOf(file, piece).equals(files.peers().self());
   }
 
-  /** A duplicate stops being one if its bytes have to come from the origin after all. */
-  CachedReplica.OfCache describe(Attributes file, int piece) {
+  /** Null without an origin. A duplicate stops being one if its bytes have to come from there. */
+  CachedReplica.@Nullable OfCache describe(Attributes file, int piece) {
+    InodeId top = cacheOf(file);
+    if (top == null) {
+      return null;
+    }
     Peers peers = files.peers();
     boolean first =
         keeps(file, piece)
             && (peers.isSpread(file) || !peers.tracker().knowsOther(file.inode(), peers.self()));
-    return new CachedReplica.OfCache(cacheOf(file.inode()), !first);
+    return new CachedReplica.OfCache(top, !first);
   }
 
   boolean isBucket(InodeId top) {
     return origins.isBucket(top);
   }
 
-  InodeId cacheOf(InodeId file) {
+  /** Null if the file has a home. */
+  @Nullable InodeId cacheOf(Attributes file) {
+    return file.hasOrigin() ? cacheOf(file.inode()) : null;
+  }
+
+  private InodeId cacheOf(InodeId file) {
     CachedReplica replica = cached.find(file);
     InodeId known = replica == null ? null : replica.cache();
     return known != null ? known : origins.cacheOf(file);

@@ -239,37 +239,6 @@ final class Peers {
     return new SmallRead(read.arrived(), others(read.holders(), living));
   }
 
-  /**
-   * Joins for several replicas, with one call to each tracker, which loads nothing. Files whose
-   * tracker is silent are left out.
-   */
-  Map<InodeId, List<CachedAt>> joinAll(List<CachedReplica> replicas) {
-    List<NodeId> living = living();
-    Map<InodeId, List<CachedAt>> earlier = new HashMap<>();
-    byTracker(replicas, living)
-        .forEach(
-            (host, own) -> {
-              try {
-                List<CachedAt> named = others(joinAll(host, own), living);
-                own.forEach(one -> earlier.put(new InodeId(one.getInode()), ofFile(named, one)));
-              } catch (FsException e) {
-                failed(host, e);
-              }
-            });
-    return earlier;
-  }
-
-  private List<CachedAt> joinAll(NodeId host, List<CachedAt> own) {
-    CachedList all = CachedList.newBuilder().addAllReplicas(own).build();
-    return host.equals(self)
-        ? tracker.joinAll(own)
-        : ask(host, CacheCall.newBuilder().setJoinAll(all)).getHoldersList();
-  }
-
-  private static List<CachedAt> ofFile(List<CachedAt> copies, CachedAt file) {
-    return copies.stream().filter(one -> one.getInode() == file.getInode()).toList();
-  }
-
   private List<CachedAt> others(List<CachedAt> copies, List<NodeId> living) {
     return copies.stream()
         .filter(one -> one.getNode() != self.value() && living.contains(new NodeId(one.getNode())))

@@ -19,12 +19,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.Lock;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,9 +43,6 @@ final class Prefetches implements AutoCloseable {
 
   /** Small files take a few round trips each, so many are fetched at once. */
   private static final int THREADS = 16;
-
-  /** For how many small files of a cache the keepers are asked at once. */
-  private static final int JOINED_TOGETHER = 64;
 
   private static final Duration ANSWER = Duration.ofMillis(500);
   private static final long ABANDONED_NANOS = TimeUnit.SECONDS.toNanos(15);
@@ -105,21 +99,10 @@ final class Prefetches implements AutoCloseable {
       run.tooLarge = true;
     }
     List<Task> asked = new ArrayList<>();
-    List<Task> added = new ArrayList<>();
     for (long inode : prefetch.getInodesList()) {
-      Task task =
-          run.tasks.computeIfAbsent(
-              new InodeId(inode),
-              key -> {
-                added.add(new Task(run, key));
-                return added.get(added.size() - 1);
-              });
+      Task task = run.tasks.computeIfAbsent(new InodeId(inode), key -> new Task(run, key).start());
       task.askedNanos = environment.nanos();
       asked.add(task);
-    }
-
-    for (int from = 0; from < added.size(); from += JOINED_TOGETHER) {
-      new Batch(added.subList(from, Math.min(added.size(), from + JOINED_TOGETHER))).start();
     }
     CompletableFuture<?>[] outcomes =
         asked.stream().map(task -> task.outcome).toArray(CompletableFuture<?>[]::new);
@@ -164,52 +147,7 @@ final class Prefetches implements AutoCloseable {
   @Override
   public void close() {
     closed = true;
-    runs.values().forEach(run -> run.threads.closeAndAwait(FetchThreads.CLOSING));
-  }
-
-  /** Tasks whose first one asks the keepers for all that this host will load itself. */
-  private final class Batch {
-    private final List<Task> members;
-
-    private final Lock joining = environment.newLock();
-    private boolean joined;
-
-    Batch(List<Task> members) {
-      this.members = members;
-    }
-
-    void start() {
-      for (Task task : members) {
-        var unused = task.outcome.completeAsync(() -> task.run(this), task.run.threads);
-      }
-    }
-
-    void join() {
-      joining.lock();
-      try {
-        boolean first = !joined;
-        joined = true;
-        if (!first || !files.origins().loadsItself()) {
-          return;
-        }
-        List<CachedReplica> begun =
-            members.stream().map(Task::beginIfSmall).filter(Objects::nonNull).toList();
-        Map<InodeId, List<CachedAt>> earlier = files.peers().joinAll(begun);
-        for (CachedReplica replica : begun) {
-          List<CachedAt> named = earlier.get(replica.inode());
-          if (named != null) {
-            files.fetchOf(replica).joined(named);
-          }
-        }
-      } catch (FsException e) {
-        if (e.errno() == Errno.EINTR) {
-          throw e;
-        }
-        LOG.debug("Each file asks its keeper itself: {}", e.getMessage());
-      } finally {
-        joining.unlock();
-      }
-    }
+    runs.values().forEach(run -> run.threads.closeAndAwait(SealedFiles.CLOSING));
   }
 
   private final class Task {
@@ -224,16 +162,21 @@ final class Prefetches implements AutoCloseable {
       this.inode = inode;
     }
 
+    Task start() {
+      var unused = outcome.completeAsync(this::finish, run.threads);
+      return this;
+    }
+
     CacheOutcome progress() {
       CachedReplica filling = replica;
       return outcome.getNow(
           CacheOutcome.newBuilder().setBytes(filling == null ? 0 : filling.presentBytes()).build());
     }
 
-    CacheOutcome run(Batch batch) {
+    private CacheOutcome finish() {
       CacheOutcome.Builder finished = CacheOutcome.newBuilder().setFinished(true);
       try {
-        return finished.setBytes(fetch(batch)).build();
+        return finished.setBytes(fetch()).build();
       } catch (FsException e) {
         LOG.debug("File {} is not prefetched: {}", inode, e.getMessage());
         boolean gone = e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;
@@ -243,29 +186,14 @@ final class Prefetches implements AutoCloseable {
       }
     }
 
-    /** Begins the replica of a small file of a cache. Null if there is nothing to fetch. */
-    @Nullable CachedReplica beginIfSmall() {
-      Attributes file = metadata.attributes(inode);
-      if (!file.hasOrigin() || file.size() == 0 || file.size() > CachedReplica.PIECE_BYTES) {
-        return null;
-      }
-      CachedReplica begun = files.admit(PieceClaim.prefetch(file, run.ticket));
-      replica = begun;
-      return begun == null || begun.isWhole() ? null : begun;
-    }
-
     private void requireAsked() {
       if (isAbandoned(askedNanos)) {
-        CachedReplica begun = replica;
-        if (begun != null) {
-          begun.evictIfEmpty();
-        }
         throw new FsException(Errno.ETIMEDOUT, "the command has paused: run it again");
       }
     }
 
     /** Returns the file's size, or 0 if this host does not have all of it. */
-    private long fetch(Batch batch) {
+    private long fetch() {
       requireAsked();
       Attributes file = metadata.attributes(inode);
       if (!file.isSealed()) {
@@ -278,24 +206,23 @@ final class Prefetches implements AutoCloseable {
       if (file.size() == 0 || files.needsNoReplica(file)) {
         return file.size();
       }
-      if (file.hasOrigin()) {
-        batch.join();
-      }
       if (files.peers().isSpread(file) && !files.origins().couldHold(file.size())) {
         loadSpread(file);
         return 0;
       }
-      boolean leftToKeeper = run.tooLarge && files.origins().leavesToKeeper(file);
-      if (leftToKeeper && loadElsewhere(file)) {
+      boolean anyHost =
+          file.hasOrigin(); // what counts is that the files of a cache leave the origin
+      boolean leftToKeeper = anyHost && run.tooLarge && files.origins().leavesToKeeper(file);
+      if (leftToKeeper && loadAtPeers(file, List.of())) {
         return 0;
       }
       if (loadHere(PieceClaim.prefetch(file, run.ticket))) {
         return file.size();
       }
-      if ((leftToKeeper || !loadElsewhere(file)) && !spillOver(file)) {
-        throw noRoom();
+      if (anyHost && ((!leftToKeeper && loadAtPeers(file, List.of())) || spillOver(file))) {
+        return 0;
       }
-      return 0;
+      throw noRoom();
     }
 
     /** Returns false if this host has no room. */
@@ -324,23 +251,18 @@ final class Prefetches implements AutoCloseable {
     /** Loads each piece at its keeper, or here if that is full. */
     private void loadSpread(Attributes file) {
       try (Upstream upstream = new Upstream(files, file, 0, run.ticket)) {
-        List<Integer> firsts = IntStream.range(0, FetchThreads.ORIGIN_STREAMS).boxed().toList();
-        CompletableFuture<Void> all =
-            FetchThreads.forEach(
-                firsts, first -> loadShare(file, first, upstream), files.demanded());
-        environment.await(all);
-        all.getNow(null);
-      } catch (InterruptedException e) {
-        throw SealedFiles.interrupted(file.inode(), e);
-      } catch (CompletionException e) {
-        throw SealedFiles.failure(e);
+        List<Integer> firsts = IntStream.range(0, FetchQueue.ORIGIN_STREAMS).boxed().toList();
+        files.await(
+            file.inode(),
+            SealedFiles.forEach(
+                firsts, first -> loadShare(file, first, upstream), files.demanded()));
       }
     }
 
     private void loadShare(Attributes file, int first, Upstream upstream) {
       for (int piece = first;
           piece < CachedReplica.piecesOf(file);
-          piece += FetchThreads.ORIGIN_STREAMS) {
+          piece += FetchQueue.ORIGIN_STREAMS) {
         requireAsked();
         if (upstream.awaitPeer(piece) == null
             && !loadHere(PieceClaim.prefetch(file, piece, run.ticket))) {
@@ -349,26 +271,28 @@ final class Prefetches implements AutoCloseable {
       }
     }
 
-    /** A cache may be larger than one host. What counts is that its files leave the origin. */
-    private boolean loadElsewhere(Attributes file) {
+    /**
+     * Waits until other hosts have the whole file. Returns false if they do not get it.
+     *
+     * @param copies none: those that its keeper names
+     */
+    private boolean loadAtPeers(Attributes file, List<CachedAt> copies) {
       try (Upstream upstream = new Upstream(files, file, 0, run.ticket)) {
-        return file.hasOrigin() && upstream.awaitPeers();
+        upstream.joined(copies);
+        return IntStream.range(0, CachedReplica.piecesOf(file))
+            .allMatch(piece -> upstream.awaitPeer(piece) != null);
       }
     }
 
     /** Keepers get their files by their total memory, so one may be full while others are not. */
     private boolean spillOver(Attributes file) {
-      for (NodeId host :
-          file.hasOrigin() ? files.peers().spares(file.inode()) : List.<NodeId>of()) {
+      for (NodeId host : files.peers().spares(file.inode())) {
         if (file.size() >= run.refused.getOrDefault(host, Long.MAX_VALUE)) {
           continue;
         }
         List<CachedAt> copies = files.peers().loadAt(host, file.inode(), run.ticket);
         if (!copies.isEmpty()) {
-          try (Upstream upstream = new Upstream(files, file, 0, run.ticket)) {
-            upstream.joined(copies);
-            return upstream.awaitPeers();
-          }
+          return loadAtPeers(file, copies);
         }
         run.refused.merge(host, file.size(), Math::min);
       }

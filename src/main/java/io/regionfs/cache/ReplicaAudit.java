@@ -160,8 +160,7 @@ final class ReplicaAudit implements AutoCloseable {
   }
 
   private void holdUnless(Predicate<NodeId> alive, CachedReplica replica) {
-    if (replica.isWhole()
-        && !replica.file().hasOrigin()
+    if (replica.canRestore()
         && replica.file().layout().parts().stream()
             .anyMatch(part -> part.upToDate().stream().noneMatch(alive))) {
       replica.setLastCopy(true);
@@ -172,10 +171,7 @@ final class ReplicaAudit implements AutoCloseable {
   /** Another host has found the file lost. Returns whether this host takes care of it. */
   boolean promiseRestore(InodeId inode) {
     CachedReplica replica = cached.find(inode);
-    if (replica == null
-        || replica.file().hasOrigin()
-        || !replica.isWhole()
-        || restores.hasFailed(replica)) {
+    if (replica == null || !replica.canRestore() || restores.hasFailed(replica)) {
       return false;
     }
     replica.setLastCopy(true);
@@ -293,7 +289,7 @@ final class ReplicaAudit implements AutoCloseable {
       return;
     }
     replica.seen(file);
-    boolean last = replica.isWhole() && !file.hasOrigin() && restores.isLost(file);
+    boolean last = replica.canRestore() && restores.isLost(file);
     replica.setLastCopy(last);
     if (replica.isLastCopy() && last) {
       lost.add(replica);
@@ -305,7 +301,7 @@ final class ReplicaAudit implements AutoCloseable {
   private void forEach(Collection<CachedReplica> replicas, Consumer<CachedReplica> task) {
     try {
       environment.await(
-          FetchThreads.forEach(replicas, replica -> logged(() -> task.accept(replica)), workers));
+          SealedFiles.forEach(replicas, replica -> logged(() -> task.accept(replica)), workers));
     } catch (InterruptedException | RejectedExecutionException e) {
       throw new FsException(Errno.EINTR, "this node is leaving", e);
     }
@@ -315,6 +311,6 @@ final class ReplicaAudit implements AutoCloseable {
   public void close() {
     hostCheck.close();
     round.close();
-    workers.closeAndAwait(FetchThreads.CLOSING);
+    workers.closeAndAwait(SealedFiles.CLOSING);
   }
 }

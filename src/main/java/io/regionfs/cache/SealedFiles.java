@@ -1,6 +1,7 @@
 package io.regionfs.cache;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.IdleBuffers;
 import io.regionfs.data.Origins;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
@@ -20,12 +21,16 @@ import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.PieceClaim;
 import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -37,6 +42,13 @@ import org.jspecify.annotations.Nullable;
  * CacheCalls} answers other hosts. Safe for use by many threads.
  */
 public final class SealedFiles implements SealedCache, AutoCloseable {
+  static final Duration CLOSING = Duration.ofSeconds(10);
+
+  /** Stands for the files that are in no cache. */
+  private static final InodeId HOMES = InodeId.ROOT;
+
+  private static final int LEAST_THREADS = 8;
+
   /** After this time without a read, a fetch ends and forgets its peers. */
   private static final Duration IDLE = Duration.ofSeconds(10);
 
@@ -46,7 +58,16 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   private final Regions regions;
   private final Peers peers;
   private final boolean lends;
-  private final FetchThreads threads;
+  private final IdleBuffers buffers;
+
+  /**
+   * Unbounded, because two hosts whose threads all wait for each other would stall. The threads of
+   * the mounts bound what is asked for.
+   */
+  private final Workers demanded;
+
+  /** By the top directories of caches, and {@link #HOMES}. */
+  private final Map<InodeId, FetchQueue> queues = new ConcurrentHashMap<>();
 
   /** By the numbers of their replicas. */
   private final Map<Long, Fetch> fetches = new ConcurrentHashMap<>();
@@ -82,6 +103,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     }
   }
 
+  @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
   public SealedFiles(Host host) {
     this.environment = host.environment();
     this.memory = host.memory;
@@ -89,8 +111,12 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     this.regions = host.regions;
     this.lends = host.lends;
     this.peers = new Peers(environment, host.self, host.metadata, host.peers, this::queueOf);
-    this.threads = new FetchThreads(environment, regions);
-    cached.whenNoRoomIsLeft(threads::freeBuffers);
+    int threads = Math.max(LEAST_THREADS, environment.processors());
+    queues.put(HOMES, FetchQueue.ofHomes(environment, threads));
+    this.demanded = new Workers(environment, "cache-fetch", Integer.MAX_VALUE);
+    this.buffers =
+        new IdleBuffers(() -> host.regions.newBuffer(CachedReplica.PIECE_BYTES), 3 * threads);
+    cached.whenNoRoomIsLeft(buffers::free);
     this.origins = new OriginFiles(host, this);
     this.admission = new PieceAdmission(this, cached);
     this.keeperReads = new KeeperReads(this, cached);
@@ -112,7 +138,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
 
   void withBuffer(Consumer<TransferBuffer> use) {
     try {
-      threads.withBuffer(use);
+      buffers.lend(use);
     } finally {
       audit.onUse();
     }
@@ -124,7 +150,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
 
   /** For work that somebody waits for. */
   Executor demanded() {
-    return threads.demanded();
+    return demanded;
   }
 
   PieceAdmission admission() {
@@ -133,9 +159,13 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
 
   /** May wait for the metadata service. */
   FetchQueue queueOf(Attributes file) {
-    return file.hasOrigin()
-        ? threads.queueOf(origins.cacheOf(file.inode()), origins::isBucket)
-        : threads.queueOfHomes();
+    InodeId top = Objects.requireNonNullElse(origins.cacheOf(file), HOMES);
+    FetchQueue known = queues.get(top);
+    if (known != null) {
+      return known;
+    }
+    boolean bucket = origins.isBucket(top);
+    return queues.computeIfAbsent(top, key -> FetchQueue.ofCache(environment, bucket));
   }
 
   KeeperReads keeperReads() {
@@ -193,9 +223,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     if (!lends || memory.isDraining()) {
       return null;
     }
-    CachedReplica replica =
-        cached.admit(
-            claim, claim.file().hasOrigin() ? origins.describe(claim.file(), claim.first()) : null);
+    CachedReplica replica = cached.admit(claim, origins.describe(claim.file(), claim.first()));
     if (replica != null) {
       unfinished.add(replica);
       audit.onAdmitted(replica);
@@ -209,16 +237,11 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
       return running;
     }
     FetchQueue queue = queueOf(replica.file());
-    return fetches.computeIfAbsent(
-        replica.number(),
-        key ->
-            new Fetch(
-                environment,
-                replica,
-                new Upstream(this, replica.file(), replica.number(), replica.ticket()),
-                threads,
-                queue,
-                () -> fetches.remove(key)));
+    return fetches.computeIfAbsent(replica.number(), key -> new Fetch(this, replica, queue));
+  }
+
+  void onFetchEnded(CachedReplica replica) {
+    fetches.remove(replica.number());
   }
 
   boolean isFetching(CachedReplica replica) {
@@ -234,13 +257,12 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
       if (!replica.isWhole() && !replica.isEvicted() && !isFetching(replica)) {
         cached.releaseIfUnused(replica, since);
       }
-      if (!replica.isEvicted()
-          && (replica.bytes() == 0 || replica.nextAwaited(0) < replica.pieces())) {
+      if (!replica.isEvicted() && (replica.bytes() == 0 || replica.awaitsAny())) {
         unfinished.add(replica);
       }
     }
     if (fetches.isEmpty()) {
-      threads.freeBuffers();
+      buffers.free();
     }
     prefetches.forgetAbandoned();
     peers.tracker().forgetSilent();
@@ -251,12 +273,27 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     return new FsException(Errno.EINTR, "interrupted while file " + file + " is fetched", e);
   }
 
-  /** What the caller throws for the failure of another thread. */
-  static FsException failure(CompletionException thrown) {
-    Throwable cause = thrown.getCause();
-    return cause instanceof FsException e && e.errno() != Errno.EINTR
-        ? new FsException(e.errno(), e.detail(), e)
-        : new FsException(Errno.EIO, "the fetch has ended: " + cause, thrown);
+  /** Waits for work on a file, and throws its failure. EINTR leaves the work running. */
+  void await(InodeId file, CompletableFuture<?> work) {
+    try {
+      environment.await(work);
+      work.getNow(null);
+    } catch (InterruptedException e) {
+      throw interrupted(file, e);
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof FsException cause && cause.errno() != Errno.EINTR
+          ? new FsException(cause.errno(), cause.detail(), cause)
+          : new FsException(Errno.EIO, "the fetch has ended: " + e.getCause(), e);
+    }
+  }
+
+  /** Completes when the task has ended for each item. */
+  static <T> CompletableFuture<Void> forEach(
+      Collection<T> items, Consumer<T> task, Executor threads) {
+    return CompletableFuture.allOf(
+        items.stream()
+            .map(item -> CompletableFuture.runAsync(() -> task.accept(item), threads))
+            .toArray(CompletableFuture<?>[]::new));
   }
 
   /** Tells the hosts that cache this host's files that it ends in order, before its lease does. */
@@ -268,7 +305,10 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   public void close() {
     audit.close();
     prefetches.close();
-    threads.close();
+    queues.values().forEach(queue -> queue.threads().close());
+    demanded.closeAndAwait(CLOSING);
+    queues.values().forEach(queue -> queue.threads().closeAndAwait(CLOSING));
+    buffers.close();
     fetches.values().forEach(Fetch::abandon);
   }
 }

@@ -147,13 +147,13 @@ final class SealedRegion extends ReadOnlyRegion {
   /** Returns the replica once it does not await the piece at this offset; null if there is none. */
   private @Nullable CachedReplica fetched(long offset) {
     CachedReplica replica = cached.find(file.inode());
-    if (replica != null && replica.nextAwaited(0) < replica.pieces()) {
+    if (replica != null && replica.awaitsAny()) {
       Fetch fetch = files.fetchOf(replica);
       try {
-        if (Upstream.isSmall(file) && !file.hasOrigin()) {
+        if (Upstream.isSmall(file)) {
           fetch.fetchNow(0); // two changes of threads would cost as much as the call
         } else {
-          fetch.await(fetch.need(offset, 1));
+          files.await(file.inode(), fetch.need(offset, 1));
         }
       } catch (FsException e) {
         if (!Fetch.mayBePartlyLost(file, e)) {

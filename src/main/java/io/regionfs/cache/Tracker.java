@@ -64,7 +64,7 @@ final class Tracker {
     return named;
   }
 
-  /** As {@code CacheCall.join_all}. */
+  /** As {@code CacheCall.join_all}, which only hosts up to 0.7.0 call. */
   List<CachedAt> joinAll(List<CachedAt> replicas) {
     List<CachedAt> named = new ArrayList<>();
     for (CachedAt replica : replicas) {

@@ -215,16 +215,6 @@ final class Upstream implements AutoCloseable {
     return null;
   }
 
-  /** Waits until peers have the whole file. Returns false if they do not get it. */
-  boolean awaitPeers() {
-    for (int piece = 0; piece < CachedReplica.piecesOf(file); piece++) {
-      if (awaitPeer(piece) == null) {
-        return false;
-      }
-    }
-    return true;
-  }
-
   /** Whether a program has needed bytes that no peer had. */
   boolean hasReadOrigin() {
     return loading.get();
@@ -247,9 +237,11 @@ final class Upstream implements AutoCloseable {
     return true;
   }
 
-  /** The tracker has been asked for several files at once, and has named these copies. */
+  /** Unless there are none, these copies stand for the tracker's answer. */
   void joined(List<CachedAt> named) {
-    candidates.putIfAbsent(CHAIN, candidatesOf(named));
+    if (!named.isEmpty()) {
+      candidates.putIfAbsent(CHAIN, candidatesOf(named));
+    }
   }
 
   private Candidates candidatesOf(List<CachedAt> named) {

@@ -1,15 +1,28 @@
 package io.regionfs.store;
 
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
 /**
- * A piece of a {@link CachedReplica} that counts as borrowed memory. Its state changes under the
- * monitor of the replica, everything else under that of {@link CachedReplicas}.
+ * A piece of a {@link CachedReplica}. Its state changes under the monitor of the replica, and only
+ * in these ways. Everything else changes under the monitor of {@link CachedReplicas}.
+ *
+ * <pre>
+ * absent    -> ADMITTED   a {@link PieceClaim} gets room for it
+ * ADMITTED  -> UNDER_WAY  one thread claims it, and asks its sources; others wait for that thread
+ * UNDER_WAY -> PRESENT    its bytes are stored
+ * UNDER_WAY -> ADMITTED   the thread gives it back without them
+ * any other -> EVICTED    its room is needed, and its replica is not held
+ * EVICTED   -> absent     its memory is free, and no thread can still write there
+ * </pre>
+ *
+ * <p>It takes room until it is evicted. Only a present piece is read, here or by a peer.
  */
 final class CachedPiece {
   enum State {
-    /** It has been admitted, and its bytes are to be fetched. */
-    AWAITED,
+    ADMITTED,
+    UNDER_WAY,
     PRESENT,
-    /** It cannot be admitted again until its memory is free. */
     EVICTED
   }
 
@@ -18,7 +31,13 @@ final class CachedPiece {
 
   final CachedReplica replica;
   final int index;
-  volatile State state = State.AWAITED;
+  private volatile State state = State.ADMITTED;
+
+  /** Null unless a thread has claimed the piece, and has not given it back. */
+  @Nullable CompletableFuture<Void> arrival;
+
+  /** Whether it is evicted, and its memory is free. */
+  boolean freed;
 
   /** Whether the file has an origin, and another host keeps this piece for the cluster. */
   boolean duplicate;
@@ -34,6 +53,20 @@ final class CachedPiece {
   CachedPiece(CachedReplica replica, int index) {
     this.replica = replica;
     this.index = index;
+  }
+
+  boolean is(State wanted) {
+    return state == wanted;
+  }
+
+  void moveTo(State next) {
+    assert switch (next) {
+          case ADMITTED, PRESENT -> state == State.UNDER_WAY;
+          case UNDER_WAY -> state == State.ADMITTED;
+          case EVICTED -> state != State.EVICTED;
+        }
+        : key() + " goes from " + state + " to " + next;
+    state = next;
   }
 
   Key key() {
@@ -60,10 +93,11 @@ final class CachedPiece {
   }
 
   boolean isAwaited() {
-    return state == State.AWAITED;
+    State now = state;
+    return now == State.ADMITTED || now == State.UNDER_WAY;
   }
 
   boolean isExpected(long nowNanos) {
-    return state == State.AWAITED || (unreadBytes > 0 && expectedUntilNanos - nowNanos > 0);
+    return isAwaited() || (unreadBytes > 0 && expectedUntilNanos - nowNanos > 0);
   }
 }

@@ -13,8 +13,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,8 +39,9 @@ public final class CachedReplica {
   @GuardedBy("this")
   private final Map<Integer, CachedPiece> admitted = new HashMap<>(2);
 
+  /** The pieces in the state ADMITTED. */
   @GuardedBy("this")
-  private final NavigableSet<Integer> awaited = new TreeSet<>();
+  private final NavigableSet<Integer> unclaimed = new TreeSet<>();
 
   // These change under the monitor.
   private volatile long bytes;
@@ -160,16 +164,16 @@ public final class CachedReplica {
 
   /** The present and the awaited ones. */
   synchronized List<CachedPiece> admitted() {
-    return admitted.values().stream().filter(piece -> piece.state != State.EVICTED).toList();
+    return admitted.values().stream().filter(piece -> !piece.is(State.EVICTED)).toList();
   }
 
-  private State stateOf(int index) {
+  private boolean is(int index, Predicate<CachedPiece> test) {
     CachedPiece piece = piece(index);
-    return piece == null || evicted ? State.EVICTED : piece.state;
+    return piece != null && !evicted && test.test(piece);
   }
 
-  public boolean has(int piece) {
-    return stateOf(piece) == State.PRESENT;
+  public boolean has(int index) {
+    return is(index, piece -> piece.is(State.PRESENT));
   }
 
   public boolean hasRange(long offset, int length) {
@@ -181,58 +185,112 @@ public final class CachedReplica {
     return true;
   }
 
-  /** Whether the piece has memory, and is still to be fetched. */
-  public boolean awaits(int piece) {
-    return stateOf(piece) == State.AWAITED;
+  /** Whether the piece has room, but no bytes yet. */
+  public boolean awaits(int index) {
+    return is(index, CachedPiece::isAwaited);
   }
 
-  public boolean isAdmitted(int piece) {
-    return stateOf(piece) != State.EVICTED;
+  public synchronized boolean awaitsAny() {
+    return !evicted && bytes > Pages.up(presentBytes);
   }
 
-  /** The first piece from this one on that it {@link #awaits}; {@link #pieces} if there is none. */
-  public synchronized int nextAwaited(int from) {
-    Integer next = awaited.ceiling(from);
-    return next == null || evicted ? pieces : next;
+  public boolean isAdmitted(int index) {
+    return is(index, piece -> !piece.is(State.EVICTED));
+  }
+
+  /**
+   * The next piece that can be claimed, from this one on or else from the start; -1 if none can.
+   */
+  public synchronized int nextUnclaimed(int from) {
+    return evicted || unclaimed.isEmpty()
+        ? -1
+        : Objects.requireNonNullElse(unclaimed.ceiling(from), unclaimed.first());
   }
 
   synchronized CachedPiece admit(int index) {
+    assert !admitted.containsKey(index) : "piece " + index + " is not absent";
     CachedPiece piece = new CachedPiece(this, index);
     admitted.put(index, piece);
-    awaited.add(index);
+    unclaimed.add(index);
     bytes += piece.bytes();
     return piece;
   }
 
   /**
-   * Stores an awaited piece. If that fails, as when the machine has no memory, the replica is
-   * evicted.
+   * Claims adjacent pieces, each of which the caller has to {@link #giveBack}. Returns their end,
+   * which is {@code first} if that one cannot be claimed.
    */
-  public void put(int index, long address) {
+  public synchronized int claim(int first, int mostEnd) {
+    int end = first;
+    while (end < mostEnd && !evicted && unclaimed.remove(end)) {
+      CachedPiece piece = claimed(end++);
+      piece.moveTo(State.UNDER_WAY);
+      piece.arrival = new CompletableFuture<>();
+    }
+    return end;
+  }
+
+  private CachedPiece claimed(int index) {
+    return Objects.requireNonNull(piece(index));
+  }
+
+  /** Completes as the thread that has claimed the piece says; at once if none has. */
+  public synchronized CompletableFuture<Void> arrivalOf(int index) {
     CachedPiece piece = piece(index);
-    if (piece != null) {
-      store(piece, () -> memory.store(startOf(index), lengthOf(index), address, piece::isAwaited));
+    return piece != null && piece.arrival != null
+        ? piece.arrival
+        : CompletableFuture.completedFuture(null);
+  }
+
+  /** Ends a claim. The caller completes the result, which is the piece's {@link #arrivalOf}. */
+  public synchronized CompletableFuture<Void> giveBack(int index) {
+    CachedPiece piece = claimed(index);
+    CompletableFuture<Void> arrival = Objects.requireNonNull(piece.arrival);
+    piece.arrival = null;
+    if (piece.is(State.UNDER_WAY)) {
+      piece.moveTo(State.ADMITTED);
+      unclaimed.add(index);
+    } else if (piece.freed) {
+      admitted.remove(index);
+    }
+    return arrival;
+  }
+
+  /** Claims and stores a piece whose bytes the caller has, unless another thread is at that. */
+  public void put(int index, long address) {
+    if (claim(index, index + 1) > index) {
+      try {
+        store(claimed(index), address);
+      } finally {
+        giveBack(index).complete(null);
+      }
     }
   }
 
   /**
-   * As {@link #put}, but the source writes into the piece's own memory. Its failure is passed on.
+   * Has the source write a claimed piece, into the piece's own memory if it can. The source's
+   * failure is passed on. If the machine has no memory, the replica is evicted instead.
    *
-   * @return false if the source was not asked, and the piece needs a buffer
+   * @param buffers lends a buffer for a piece
    */
-  public boolean tryReceive(int index, Consumer<TransferBuffer> source) {
-    CachedPiece piece = piece(index);
-    if (piece == null
-        || lengthOf(index) < PIECE_BYTES
-        || !memory.tryReceive(owner.fabric(), startOf(index), piece::isAwaited, source)) {
-      return false;
+  public void fill(
+      int index, Consumer<TransferBuffer> source, Consumer<Consumer<TransferBuffer>> buffers) {
+    CachedPiece piece = claimed(index);
+    if (lengthOf(index) == PIECE_BYTES
+        && memory.tryReceive(owner.fabric(), startOf(index), piece::isAwaited, source)) {
+      publish(piece, () -> memory.publish(startOf(index), startOf(index + 1), piece::isAwaited));
+    } else if (awaits(index)) {
+      buffers.accept(source.andThen(buffer -> store(piece, buffer.address())));
     }
-
-    store(piece, () -> memory.publish(startOf(index), startOf(index + 1), piece::isAwaited));
-    return true;
   }
 
-  private void store(CachedPiece piece, Runnable inMemory) {
+  private void store(CachedPiece piece, long address) {
+    publish(
+        piece,
+        () -> memory.store(startOf(piece.index), lengthOf(piece.index), address, piece::isAwaited));
+  }
+
+  private void publish(CachedPiece piece, Runnable inMemory) {
     try {
       inMemory.run();
     } catch (FsException e) {
@@ -240,9 +298,8 @@ public final class CachedReplica {
       return;
     }
     synchronized (this) {
-      if (piece.state == State.AWAITED) {
-        piece.state = State.PRESENT;
-        awaited.remove(piece.index);
+      if (!piece.is(State.EVICTED)) {
+        piece.moveTo(State.PRESENT);
         presentBytes += lengthOf(piece.index);
       }
     }
@@ -265,13 +322,13 @@ public final class CachedReplica {
    */
   public boolean lend(long offset, int length, TransferBuffer staging, ReadSink sink) {
     CachedPiece piece = piece(pieceAt(offset));
-    if (evicted || piece == null || piece.state != State.PRESENT) {
+    if (evicted || piece == null || !piece.is(State.PRESENT)) {
       return false;
     }
     boolean[] lent = {false};
     ReadSink ifPresent =
         (address, count) -> {
-          lent[0] = piece.state == State.PRESENT; // otherwise a hole may have been read
+          lent[0] = piece.is(State.PRESENT); // otherwise a hole may have been read
           if (lent[0]) {
             sink.accept(address, count);
           }
@@ -314,6 +371,11 @@ public final class CachedReplica {
     return !evicted && region.slot().isDirect();
   }
 
+  /** Whether a lost file could be restored from it. That of a cache is loaded again instead. */
+  public boolean canRestore() {
+    return isWhole() && cache == null;
+  }
+
   /** Whether the hosts of the file's layout may have lost some of its bytes. */
   public boolean isLastCopy() {
     return lastCopy;
@@ -321,7 +383,7 @@ public final class CachedReplica {
 
   public void setLastCopy(boolean now) {
     synchronized (this) {
-      if (lastCopy == now || (now && !isWhole())) {
+      if (lastCopy == now || (now && !canRestore())) {
         return;
       }
       lastCopy = now;
@@ -353,18 +415,24 @@ public final class CachedReplica {
     return cache;
   }
 
-  /** For a failed fetch, so that an origin that is gone does not displace what is cached. */
   public void evictIfEmpty() {
     if (presentBytes == 0) {
       boolean unused = owner.evict(this);
     }
   }
 
-  /** Evicts a piece that cannot be fetched. That costs credit, which bounds further attempts. */
-  public void giveUp(int index, FsException why) {
+  /**
+   * A piece cannot be fetched, and is not to displace what is cached.
+   *
+   * @param alone whether others may still come. Its eviction then costs credit, which bounds
+   *     further attempts
+   */
+  public void giveUp(int index, FsException why, boolean alone) {
     failure = why;
     CachedPiece piece = piece(index);
-    if (piece != null) {
+    if (!alone) {
+      evictIfEmpty();
+    } else if (piece != null) {
       owner.evict(piece);
     }
   }
@@ -404,12 +472,12 @@ public final class CachedReplica {
 
   /** Returns false if the replica is held. Otherwise the caller frees the piece, or the replica. */
   synchronized boolean tryEvict(CachedPiece piece) {
-    if (piece.state == State.EVICTED || isHeld()) {
+    if (piece.is(State.EVICTED) || isHeld()) {
       return false;
     }
-    presentBytes -= piece.state == State.PRESENT ? lengthOf(piece.index) : 0;
-    piece.state = State.EVICTED;
-    awaited.remove(piece.index);
+    presentBytes -= piece.is(State.PRESENT) ? lengthOf(piece.index) : 0;
+    piece.moveTo(State.EVICTED);
+    unclaimed.remove(piece.index);
     bytes -= piece.bytes();
     evictedPieces++;
     return true;
@@ -418,11 +486,28 @@ public final class CachedReplica {
   void free(CachedPiece piece) {
     memory.free(startOf(piece.index), startOf(piece.index) + piece.bytes());
     synchronized (this) {
-      admitted.remove(piece.index);
+      piece.freed = true;
+      if (piece.arrival == null) {
+        admitted.remove(piece.index);
+      }
     }
   }
 
   synchronized void evictAnyway() {
     evicted = true;
+  }
+
+  synchronized void checkInvariants() {
+    long present = 0;
+    for (CachedPiece piece : admitted.values()) {
+      assert unclaimed.contains(piece.index) == piece.is(State.ADMITTED) : piece.key();
+      assert piece.arrival != null || !(piece.is(State.UNDER_WAY) || piece.freed) : piece.key();
+      if (piece.is(State.PRESENT)) {
+        assert memory.mayHave(startOf(piece.index), piece.bytes()) : piece.key() + " has a hole";
+        present += lengthOf(piece.index);
+      }
+    }
+    assert present == presentBytes && bytes == CachedReplicas.bytesOf(admitted()) : inode();
+    assert !lastCopy || canRestore() : "the last copy of " + inode() + " has lost a piece";
   }
 }

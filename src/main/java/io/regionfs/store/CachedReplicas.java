@@ -134,6 +134,16 @@ public final class CachedReplicas implements AutoCloseable {
     host.budget().reclaimBy(this::reclaim);
     host.budget().checkSpareBy(this::requireSpare);
     host.budget().watchBy(this::requestTrim);
+    host.environment().checkAfterEachEvent(this::checkInvariants);
+  }
+
+  /** The budget and the order of eviction have exactly the pieces that are not evicted. */
+  private synchronized void checkInvariants() {
+    if (!closed) {
+      all().forEach(CachedReplica::checkInvariants);
+      List<CachedPiece> pieces = all().stream().flatMap(one -> one.admitted().stream()).toList();
+      assert bytes.get() == bytesOf(pieces) && order.hasExactly(pieces) : bytes + " bytes";
+    }
   }
 
   /** Replicas are the first to give way. The watch closes with this object. */
@@ -229,9 +239,7 @@ public final class CachedReplicas implements AutoCloseable {
     if (replica == null || !replica.isWhole()) {
       return null;
     }
-    if (replica.file().hasOrigin()) {
-      onRead(replica, 0, replica.lengthOf(0));
-    }
+    onReadByPeer(replica, 0, replica.lengthOf(0));
     return replica.region();
   }
 
@@ -278,6 +286,13 @@ public final class CachedReplicas implements AutoCloseable {
     if (piece != null) {
       piece.unreadBytes = Math.max(0, piece.unreadBytes - length);
       order.used(piece);
+    }
+  }
+
+  /** A host keeps the pieces of a cache for its peers too, but others only for itself. */
+  public void onReadByPeer(CachedReplica replica, int index, int length) {
+    if (replica.cache() != null) {
+      onRead(replica, index, length);
     }
   }
 
@@ -385,7 +400,7 @@ public final class CachedReplicas implements AutoCloseable {
     for (int index = claim.first(); index < claim.end(); index++) {
       CachedPiece piece = own == null ? null : own.piece(index);
       more += piece == null ? Pages.up(CachedReplica.lengthOf(claim.file(), index)) : 0;
-      if (more > roomBytes() || (piece != null && piece.state == CachedPiece.State.EVICTED)) {
+      if (more > roomBytes() || (piece != null && piece.is(CachedPiece.State.EVICTED))) {
         return false;
       }
     }
@@ -449,7 +464,7 @@ public final class CachedReplicas implements AutoCloseable {
         - budget.limitBytes();
   }
 
-  private static long bytesOf(List<CachedPiece> some) {
+  static long bytesOf(List<CachedPiece> some) {
     return some.isEmpty() ? 0 : some.stream().mapToLong(CachedPiece::bytes).sum();
   }
 
@@ -513,11 +528,8 @@ public final class CachedReplicas implements AutoCloseable {
       if (replica.usedNanos - sinceNanos > 0) {
         return;
       }
-      for (int at = replica.nextAwaited(0);
-          at < replica.pieces();
-          at = replica.nextAwaited(at + 1)) {
-        CachedPiece piece = replica.piece(at);
-        if (piece != null && remove(piece)) {
+      for (CachedPiece piece : replica.admitted()) {
+        if (piece.is(CachedPiece.State.ADMITTED) && remove(piece)) {
           released.add(piece);
         }
       }

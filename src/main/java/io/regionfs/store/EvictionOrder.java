@@ -118,6 +118,12 @@ final class EvictionOrder {
     }
   }
 
+  boolean hasExactly(List<CachedPiece> pieces) {
+    return onProbation.size() + protectedOnes.size() == pieces.size()
+        && pieces.stream()
+            .allMatch(one -> onProbation.containsKey(one) || protectedOnes.containsKey(one));
+  }
+
   private Map<CachedPiece.Key, Loads> historyOf(CachedPiece piece) {
     return piece.duplicate ? evictedDuplicates : evicted;
   }

@@ -119,6 +119,13 @@ final class PieceMemory {
     }
   }
 
+  /** For assertions. False if the range is known to have a hole. */
+  boolean mayHave(long offset, long length) {
+    return slot.isDirect()
+        || !memory.isLoaded()
+        || memory.extents().contains(offset, offset + length);
+  }
+
   void free(long offset, long end) {
     lock.exclusive();
     try {

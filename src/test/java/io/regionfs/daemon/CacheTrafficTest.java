@@ -65,7 +65,9 @@ class CacheTrafficTest {
     SAMPLES_BETWEEN_WRITES
   }
 
-  CacheTrafficTest() throws IOException {}
+  CacheTrafficTest() throws IOException {
+    cluster.checkInvariants();
+  }
 
   @AfterEach
   void stop() throws IOException {

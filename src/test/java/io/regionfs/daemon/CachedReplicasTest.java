@@ -8,6 +8,7 @@ import static io.regionfs.daemon.ModelFiles.hasWhole;
 import static io.regionfs.daemon.ModelFiles.set;
 import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.fail;
 
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.data.BackingFile;
@@ -16,6 +17,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.posix.Memory;
@@ -46,7 +48,9 @@ class CachedReplicasTest {
   private final Operator operator = cluster.operator();
   private final ModelFiles made = new ModelFiles();
 
-  CachedReplicasTest() throws IOException {}
+  CachedReplicasTest() throws IOException {
+    cluster.checkInvariants();
+  }
 
   @AfterEach
   void stop() throws IOException {
@@ -181,8 +185,12 @@ class CachedReplicasTest {
                 .lent()
                 .cached()
                 .admit(PieceClaim.of(attributes, 1, PieceClaim.Reason.NEEDED), null));
-    assertThat(replica.tryReceive(1, piece -> Memory.putByte(piece.address() + 5, (byte) 7)))
-        .isTrue();
+    assertThat(replica.claim(1, 2)).isEqualTo(2);
+    replica.fill(
+        1,
+        piece -> Memory.putByte(piece.address() + 5, (byte) 7),
+        use -> fail("it has asked for a buffer"));
+    replica.giveBack(1).complete(null);
 
     List<Long> addresses = new ArrayList<>();
     try (OpenFile mapped = host(1).files().open(file.inode, O_RDONLY, CALLER);
@@ -193,6 +201,26 @@ class CachedReplicasTest {
     }
     assertThat(addresses.get(1) - addresses.get(0)).as("in one mapping").isEqualTo(MIB);
     assertThat(Memory.getByte(addresses.get(0) + 5)).isEqualTo((byte) 7);
+  }
+
+  @Test
+  void aPieceThatIsEvictedUnderWayComesBackOnlyWhenItsWriterHasEnded() {
+    cluster.addAll(2, 8 * MIB);
+    ModelFile file = made.sealed(host(0), InodeId.ROOT, 4 * MIB);
+    CachedReplicas cached = host(1).lent().cached();
+    PieceClaim both = PieceClaim.prefetch(host(1).files().attributes(file.inode), 1);
+    CachedReplica replica = Objects.requireNonNull(cached.admit(both, null));
+    assertThat(replica.claim(0, 1)).isOne();
+    assertThat(replica.claim(0, 2)).as("for a second thread").isZero();
+
+    replica.giveUp(0, new FsException(Errno.EIO, "a test"), true);
+    assertThat(cached.admit(both, null)).isNull();
+    assertThat(replica.arrivalOf(0)).isNotDone();
+    replica.giveBack(0).complete(null);
+
+    assertThat(cached.admit(both, null)).isSameAs(replica);
+    file.check(host(1));
+    assertThat(replica.isWhole()).isTrue();
   }
 
   @Test

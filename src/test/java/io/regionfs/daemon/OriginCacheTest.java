@@ -52,7 +52,9 @@ class OriginCacheTest {
   private NodeHost second;
   private NodeHost third;
 
-  OriginCacheTest() throws IOException {}
+  OriginCacheTest() throws IOException {
+    cluster.checkInvariants();
+  }
 
   @BeforeEach
   void start() throws Exception {

@@ -50,7 +50,9 @@ class OriginModelTest {
 
   private record Held(NodeHost host, OpenFile file, List<byte[]> versions) {}
 
-  OriginModelTest() throws IOException {}
+  OriginModelTest() throws IOException {
+    cluster.checkInvariants();
+  }
 
   @AfterEach
   void close() throws IOException {

@@ -61,6 +61,7 @@ class SealedModelTest {
     random = new Random(seed);
     try (SimulatedCluster simulated = new SimulatedCluster(seed, Duration.ZERO)) {
       cluster = simulated;
+      cluster.checkInvariants();
       cluster.tell("-Dregionfs.seed=" + seed);
       cluster.addAll(HOSTS, MEMORY_BYTES);
       makeDirectories(seed % 2 == 1);

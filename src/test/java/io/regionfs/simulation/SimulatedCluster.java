@@ -92,6 +92,11 @@ public final class SimulatedCluster implements AutoCloseable {
     operator = new Operator(transportsOf(own, null), service());
   }
 
+  /** From now on, the processes check theirs after each event. */
+  public void checkInvariants() {
+    scheduler.checksInvariants = true;
+  }
+
   /** As {@link #useAtomics}. */
   public void useSoftwareDevice() {
     device = new SimulatedFabric.Device(device.atomics(), false);
