@@ -22,6 +22,9 @@ public final class CacheCalls {
   /** Well within the deadline of a call. */
   private static final Duration LONGEST_WAIT = Duration.ofSeconds(1);
 
+  /** For each of several files, so that the answer fits into one message. */
+  private static final int FEW_NAMED = 4;
+
   private final SealedFiles files;
   private final CachedReplicas cached;
   private final ReplicaAudit audit;
@@ -64,8 +67,10 @@ public final class CacheCalls {
             files.demanded());
       }
       case JOIN -> reply.addAllHolders(join(call.getJoin()));
-      case JOIN_ALL ->
-          reply.addAllHolders(files.peers().tracker().joinAll(call.getJoinAll().getReplicasList()));
+      case JOIN_ALL -> // of hosts up to 0.7.0
+          call.getJoinAll()
+              .getReplicasList()
+              .forEach(one -> join(one).stream().limit(FEW_NAMED).forEach(reply::addHolders));
       case WATCH -> audit.departures().watchedBy(new NodeId(call.getWatch()));
       case LEAVE -> audit.departures().left(new NodeId(call.getLeave()));
       case ANNOUNCE -> reply.setSameSession(files.peers().tracker().announce(call.getAnnounce()));

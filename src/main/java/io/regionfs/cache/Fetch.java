@@ -5,6 +5,8 @@ import static io.regionfs.store.CachedReplica.startOf;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.Origins.Range;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -13,7 +15,9 @@ import io.regionfs.threads.FlightWindow.Flight;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -151,21 +155,24 @@ final class Fetch {
   @CanIgnoreReturnValue
   private @Nullable Throwable fetch(int first, int end, Flight flight) {
     queue.resize(flight, end - first);
-    Upstream.Batch batch = upstream.batchUntil(Math.min(replica.file().size(), startOf(end)));
+    long until = Math.min(replica.file().size(), startOf(end));
+    AtomicBoolean atLast = new AtomicBoolean();
     Throwable failure = null;
     for (int piece = first; piece < end; piece++) {
-      failure = failure != null ? failure : fetch(piece, batch);
+      Range range = new Range(startOf(piece), replica.lengthOf(piece), until);
+      if (failure == null) {
+        failure = fill(piece, buffer -> atLast.set(upstream.read(range, buffer, atLast.get())));
+      }
       finish(piece, failure);
     }
     return failure;
   }
 
   /** Returns the failure, if there is one. */
-  private @Nullable Throwable fetch(int piece, Upstream.Batch batch) {
-    int length = replica.lengthOf(piece);
+  private @Nullable Throwable fill(int piece, Consumer<TransferBuffer> source) {
     try {
-      replica.fill(piece, buffer -> batch.read(startOf(piece), length, buffer), files::withBuffer);
-      queue.onArrived(replica.has(piece) ? length : 0);
+      replica.fill(piece, source, files::withBuffer);
+      queue.onArrived(replica.has(piece) ? replica.lengthOf(piece) : 0);
       return null;
     } catch (FsException e) {
       LOG.debug("File {} is not fetched: {}", replica.inode(), e.getMessage());

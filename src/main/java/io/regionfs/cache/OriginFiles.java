@@ -77,7 +77,7 @@ public final class OriginFiles {
     this.files = files;
   }
 
-  Region source(Attributes file) {
+  Region region(Attributes file) {
     return new OriginRegion(file, origins);
   }
 
@@ -92,11 +92,15 @@ public final class OriginFiles {
    *
    * @param since when the wait for these bytes began, by {@link Environment#nanos}
    */
-  void readOrigin(InodeId file, Origins.Range range, TransferBuffer buffer, long since) {
+  void read(InodeId file, Origins.Range range, TransferBuffer buffer, long since) {
     long now = environment.nanos();
     origins.read(file, range, buffer.address(), Duration.ofNanos(now - since));
     if (range.offset() == 0) { // later bytes may come from an earlier request
       versions.onConfirmed(file, now);
+    }
+    CachedReplica replica = cached.find(file);
+    if (replica != null) {
+      cached.onLoadFromOrigin(replica, CachedReplica.pieceAt(range.offset()));
     }
   }
 
@@ -104,7 +108,7 @@ public final class OriginFiles {
     return versions;
   }
 
-  /** Fails as {@link #readOrigin} would. */
+  /** Fails as a read of the origin would. */
   void checkVersion(InodeId file, long since) {
     origins.prepare(file, Duration.ofNanos(environment.nanos() - since));
   }
@@ -225,19 +229,8 @@ public final class OriginFiles {
     countsOf(cacheOf(file)).opens.increment();
   }
 
-  /**
-   * This host has read from a piece at the origin.
-   *
-   * @param miss whether these are the first bytes that a program's use of the file has needed
-   */
-  void loaded(InodeId file, int piece, boolean miss) {
-    if (miss) {
-      countsOf(cacheOf(file)).misses.increment();
-    }
-    CachedReplica replica = cached.find(file);
-    if (replica != null) {
-      cached.onLoadFromOrigin(replica, piece);
-    }
+  void missed(InodeId file) {
+    countsOf(cacheOf(file)).misses.increment();
   }
 
   private Counts countsOf(InodeId top) {

@@ -17,7 +17,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** The replica of another host, which may lack any piece. Safe for use by many threads. */
-final class PeerCopy implements AutoCloseable {
+final class PeerCopy implements PieceSource, AutoCloseable {
   /** A peer may take this long to get a range itself, beyond the time that an origin takes. */
   private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(20);
 
@@ -46,10 +46,8 @@ final class PeerCopy implements AutoCloseable {
     return peers.regions().openCopy(file.inode(), host, replica.getNumber());
   }
 
-  private void reopen() {
-    Region old = region;
-    region = open();
-    old.close();
+  boolean isAt(NodeId other) {
+    return host.equals(other);
   }
 
   /** As of its last answer. */
@@ -68,12 +66,8 @@ final class PeerCopy implements AutoCloseable {
     return failed;
   }
 
-  /**
-   * Reads a range to the start of the buffer. Returns false if the peer lacks it or fails.
-   *
-   * @param since when the caller began to wait for the range, also at other peers
-   */
-  boolean read(Range range, TransferBuffer buffer, long since) {
+  @Override
+  public boolean read(Range range, TransferBuffer buffer, long since) {
     int length = range.length();
     try {
       boolean small = Upstream.isAllOfSmall(file, length) && !peers.isSilent(host);
@@ -104,17 +98,8 @@ final class PeerCopy implements AutoCloseable {
    * @param ticket of the prefetch that wants the range to stay there; 0: none does
    */
   boolean await(Range wanted, long ticket, long since) {
-    WantRange.Builder range = WantRange.newBuilder().setReplica(replica).setKnowsAbsent(true);
     try {
-      return whole
-          || ask(
-              range
-                  .setOffset(wanted.offset())
-                  .setLength(wanted.length())
-                  .setUntil(wanted.until())
-                  .setTicket(ticket)
-                  .build(),
-              since);
+      return whole || ask(want(wanted).setTicket(ticket).build(), since);
     } catch (FsException e) {
       peers.failed(host, e);
       failed = true;
@@ -124,13 +109,17 @@ final class PeerCopy implements AutoCloseable {
 
   /** Asks once, and does not wait until the peer has fetched the range. */
   boolean askIfWhole(Range wanted) {
-    WantRange.Builder range = WantRange.newBuilder().setReplica(replica).setKnowsAbsent(true);
     try {
-      return peers.waits().ask(range.setOffset(wanted.offset()).setLength(1).build(), 0).getWhole();
+      return peers.waits().ask(want(new Range(wanted.offset(), 1)).build(), 0).getWhole();
     } catch (FsException e) {
       peers.failed(host, e);
       return false;
     }
+  }
+
+  private WantRange.Builder want(Range range) {
+    WantRange.Builder want = WantRange.newBuilder().setReplica(replica).setKnowsAbsent(true);
+    return want.setOffset(range.offset()).setLength(range.length()).setUntil(range.until());
   }
 
   private boolean ask(WantRange range, long since) {
@@ -143,7 +132,9 @@ final class PeerCopy implements AutoCloseable {
       if (reply.getReady()) {
         whole = reply.getWhole();
         if (evictedPieces.getAndSet(reply.getEvictedPieces()) != reply.getEvictedPieces()) {
-          reopen(); // a revoked key would end the connection
+          Region old = region; // a revoked key would end the connection
+          region = open();
+          old.close();
         }
         return true;
       }

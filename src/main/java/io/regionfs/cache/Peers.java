@@ -2,7 +2,6 @@ package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.data.RemoteRegions;
-import io.regionfs.data.SmallRead;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
@@ -102,19 +101,13 @@ final class Peers {
   /** The file's home if that can track it, or else a host that all choose by rendezvous hashing. */
   NodeId trackerOf(Attributes file, List<NodeId> living) {
     if (file.hasOrigin()) {
-      return keeperOf(file.inode());
+      return keeperOf(file, 0);
     }
     return living.contains(file.home())
         ? file.home()
         : living.stream()
             .max(Comparator.comparing(host -> rank(file.inode().value(), host)))
             .orElse(self);
-  }
-
-  /** The tracker of a file that has an origin. Each host gets files in proportion to its memory. */
-  private NodeId keeperOf(InodeId file) {
-    ClusterNode keeper = bestFor(file.value());
-    return keeper == null ? self : keeper.id();
   }
 
   /**
@@ -138,6 +131,7 @@ final class Peers {
     return keeper == null ? self : keeper.id();
   }
 
+  /** Each host gets keys in proportion to its memory. */
   private @Nullable ClusterNode bestFor(long key) {
     ClusterNode keeper = null;
     double best = Double.NEGATIVE_INFINITY;
@@ -205,41 +199,23 @@ final class Peers {
    * @param loads whether the tracker is to get the file from its origin
    */
   List<CachedAt> join(Attributes file, long number, long ticket, boolean loads) {
-    List<NodeId> living = living();
-    NodeId host = trackerOf(file, living);
+    NodeId host = trackerOf(file, living());
     CachedAt own = own(file.inode(), number);
     CacheCall.Builder call =
         loads
             ? CacheCall.newBuilder().setLoad(Load.newBuilder().setReplica(own).setTicket(ticket))
             : CacheCall.newBuilder().setJoin(own);
-    List<CachedAt> copies = List.of();
     try {
-      copies = host.equals(self) ? tracker.join(own) : ask(host, call).getHoldersList();
+      return others(host.equals(self) ? tracker.join(own) : ask(host, call).getHoldersList());
     } catch (FsException e) {
       failed(host, e);
+      return List.of();
     }
-    return others(copies, living);
   }
 
-  /**
-   * As {@link #join}, for a small file whose home tracks it. The first host gets the bytes with the
-   * same call.
-   */
-  SmallRead joinAndRead(Attributes file, long number, long address) {
-    List<NodeId> living = living();
-    NodeId home = file.home();
-    if (file.hasOrigin()
-        || file.layout().hasSeveralParts()
-        || home.equals(self)
-        || isSilent(home)
-        || !living.contains(home)) {
-      return new SmallRead(false, List.of());
-    }
-    SmallRead read = regions.joinAndReadSmall(file, own(file.inode(), number), address);
-    return new SmallRead(read.arrived(), others(read.holders(), living));
-  }
-
-  private List<CachedAt> others(List<CachedAt> copies, List<NodeId> living) {
+  /** Those that other living hosts have. */
+  List<CachedAt> others(List<CachedAt> copies) {
+    List<NodeId> living = copies.isEmpty() ? List.of() : living();
     return copies.stream()
         .filter(one -> one.getNode() != self.value() && living.contains(new NodeId(one.getNode())))
         .toList();

@@ -183,7 +183,9 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   @Override
   @MustBeClosed
   public Region open(Attributes file) {
-    return needsNoReplica(file) ? source(file) : new SealedRegion(this, cached, file);
+    return needsNoReplica(file)
+        ? regions.open(file.inode(), file.layout(), false)
+        : new SealedRegion(this, cached, file);
   }
 
   /** Whether this host has a region with all of the file, which programs use as they would one. */
@@ -203,19 +205,8 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     return file.home().equals(peers.self()) && !file.layout().hasSeveralParts();
   }
 
-  /** Where the file is kept: the source of last resort. */
-  @MustBeClosed
-  Region source(Attributes file) {
-    return file.hasOrigin()
-        ? origins.source(file)
-        : regions.open(file.inode(), file.layout(), false);
-  }
-
-  /** All bytes of a small file with one call; null if {@link #source} has to be read instead. */
-  byte @Nullable [] readSmallSource(Attributes file) {
-    return file.layout().hasSeveralParts() || file.hasOrigin()
-        ? null
-        : regions.readSmall(List.of(file.inode()), file.home()).get(file.inode());
+  Regions regions() {
+    return regions;
   }
 
   /** As {@link CachedReplicas#admit}. The bytes come when the {@link Fetch} is asked. */

@@ -1,6 +1,7 @@
 package io.regionfs.cache;
 
 import io.regionfs.data.BackingFile;
+import io.regionfs.data.Origins.Range;
 import io.regionfs.data.ReadOnlyRegion;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
@@ -22,6 +23,7 @@ final class SealedRegion extends ReadOnlyRegion {
   private final SealedFiles files;
   private final CachedReplicas cached;
   private final Attributes file;
+  private final OwnCopy own;
   private final Upstream upstream;
 
   /** Is used while this host has no replica. */
@@ -38,6 +40,7 @@ final class SealedRegion extends ReadOnlyRegion {
     this.files = files;
     this.cached = cached;
     this.file = file;
+    this.own = new OwnCopy(files, cached, file);
     this.upstream = new Upstream(files, file, 0, 0);
     this.atKeeper = files.keeperReads().open(file, upstream);
     CachedReplica replica = cached.find(file.inode());
@@ -85,27 +88,19 @@ final class SealedRegion extends ReadOnlyRegion {
     // Each part arrives at the start of the buffer, so the last one comes first.
     for (long end = offset + count, start; end > offset; end = start) {
       start = Math.max(offset, CachedReplica.startOf(CachedReplica.pieceAt(end - 1)));
-      int length = (int) (end - start);
-      if (lends && length == count) {
-        readInPiece(start, length, staging, sink);
+      Range part = new Range(start, (int) (end - start));
+      boolean direct = lends && part.length() == count;
+      if (direct && own.lend(part, staging, sink)) {
         return;
       }
-      readInPiece(start, length, staging, ReadSink.into(staging, length));
+      if (direct || !own.read(part, staging, files.environment().nanos())) {
+        upstream.read(start, part.length(), staging);
+      }
       if (start > offset) {
-        Memory.copy(staging.address(), staging.address() + start - offset, length);
+        Memory.copy(staging.address(), staging.address() + start - offset, part.length());
       }
     }
     sink.accept(staging.address(), count);
-  }
-
-  private void readInPiece(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    CachedReplica replica = fetched(offset);
-    if (replica != null && replica.lend(offset, length, staging, sink)) {
-      cached.onRead(replica, CachedReplica.pieceAt(offset), length);
-    } else {
-      upstream.read(offset, length, staging);
-      sink.accept(staging.address(), length);
-    }
   }
 
   @Override
@@ -128,7 +123,7 @@ final class SealedRegion extends ReadOnlyRegion {
     files.admission().onOpen(file);
     CachedReplica before = cached.find(file.inode());
     boolean loadsNow = before != null && before.awaits(0);
-    CachedReplica replica = fetched(0);
+    CachedReplica replica = own.fetched(0);
     if (replica != null && replica.isWhole()) {
       return;
     }
@@ -142,26 +137,6 @@ final class SealedRegion extends ReadOnlyRegion {
 
   private long size() {
     return file.size();
-  }
-
-  /** Returns the replica once it does not await the piece at this offset; null if there is none. */
-  private @Nullable CachedReplica fetched(long offset) {
-    CachedReplica replica = cached.find(file.inode());
-    if (replica != null && replica.awaitsAny()) {
-      Fetch fetch = files.fetchOf(replica);
-      try {
-        if (Upstream.isSmall(file)) {
-          fetch.fetchNow(0); // two changes of threads would cost as much as the call
-        } else {
-          files.await(file.inode(), fetch.need(offset, 1));
-        }
-      } catch (FsException e) {
-        if (!Fetch.mayBePartlyLost(file, e)) {
-          throw e;
-        }
-      }
-    }
-    return replica;
   }
 
   private void countMiss() {

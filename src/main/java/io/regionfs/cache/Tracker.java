@@ -31,9 +31,6 @@ final class Tracker {
 
   private static final int MOST_NAMED = 64;
 
-  /** For each of several files, so that the answer fits into one message. */
-  private static final int FEW_NAMED = 4;
-
   private record Heard(CachedAt replica, long heardNanos) {}
 
   /** Covers the replicas that its host has announced since it began. */
@@ -60,16 +57,6 @@ final class Tracker {
     List<CachedAt> named = new ArrayList<>();
     for (int i = earlier - 1; i >= 0 && named.size() < MOST_NAMED; i--) {
       named.add(all.get(i).replica);
-    }
-    return named;
-  }
-
-  /** As {@code CacheCall.join_all}, which only hosts up to 0.7.0 call. */
-  List<CachedAt> joinAll(List<CachedAt> replicas) {
-    List<CachedAt> named = new ArrayList<>();
-    for (CachedAt replica : replicas) {
-      List<CachedAt> earlier = join(replica);
-      named.addAll(earlier.subList(0, Math.min(FEW_NAMED, earlier.size())));
     }
     return named;
   }

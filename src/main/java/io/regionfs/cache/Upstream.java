@@ -1,7 +1,7 @@
 package io.regionfs.cache;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.data.Origins.Range;
-import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.SmallRead;
 import io.regionfs.data.TransferBuffer;
@@ -9,7 +9,6 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
-import io.regionfs.posix.Memory;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
@@ -21,21 +20,18 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where this host gets the bytes of one sealed file: from the first peer that delivers, or else
- * from the file's source. A peer that has failed is not asked again. Safe for use by many threads.
+ * The other {@linkplain PieceSource sources} of one sealed file, in their order. A peer that has
+ * failed is not asked again. Safe for use by many threads.
  */
 final class Upstream implements AutoCloseable {
   /** Up to this size, a file comes whole with one call, and no memory is exposed for it. */
   private static final int SMALL_BYTES = 256 << 10;
 
-  /** After so many peers without the range, the file's home is quicker. An origin never is. */
+  /** After so many peers without the range, a source that is quick is asked. */
   private static final int MOST_ASKED_FOR_A_PIECE = 8;
 
   private static final int MOST_ASKED_FOR_LESS = 2;
@@ -52,9 +48,7 @@ final class Upstream implements AutoCloseable {
   private final Attributes file;
   private final long number;
   private final long ticket;
-  private final AtomicBoolean loading = new AtomicBoolean();
-  private final AtomicInteger atOrigin = new AtomicInteger();
-
+  private final PieceSource.Last last;
   private final Lock joining;
 
   /** By the keeper of the pieces. */
@@ -63,8 +57,6 @@ final class Upstream implements AutoCloseable {
   private final Map<CachedAt, PeerCopy> copies = new ConcurrentHashMap<>();
 
   private record Candidates(List<PeerCopy> bestFirst, long namedNanos) {}
-
-  private final AtomicReference<@Nullable Region> source = new AtomicReference<>();
 
   /**
    * @param number as in {@link Peers#join}
@@ -78,55 +70,50 @@ final class Upstream implements AutoCloseable {
     this.peers = files.peers();
     this.file = file;
     this.number = number;
+    this.last =
+        file.hasOrigin() ? new OriginSource(files, file, ticket) : new HomeSource(files, file);
   }
 
   /** Reads a range within one piece to the start of the buffer. */
   void read(long offset, int length, TransferBuffer buffer) {
-    batchUntil(offset + length).read(offset, length, buffer);
+    read(new Range(offset, length), buffer, false);
   }
 
-  Batch batchUntil(long until) {
-    return new Batch(until);
-  }
-
-  /** Reads that follow each other up to an offset. For one thread. */
-  final class Batch {
-    private final long until;
-
-    /** The source's request then brings the rest too. */
-    private boolean atSource;
-
-    private Batch(long until) {
-      this.until = until;
+  /**
+   * The same for a piece of a batch. Returns whether the last source has sent it.
+   *
+   * @param atLast whether that has sent the piece before, so that its request brings this one too
+   */
+  @CanIgnoreReturnValue
+  boolean read(Range range, TransferBuffer buffer, boolean atLast) {
+    long start = environment.nanos();
+    if (isAllOfSmall(file, range.length()) && !candidates.containsKey(CHAIN)) {
+      SmallRead read = last.joinAndRead(number, buffer);
+      if (read.arrived()) {
+        return true;
+      }
+      joined(read.holders());
     }
-
-    /** As {@link Upstream#read}. */
-    void read(long offset, int length, TransferBuffer buffer) {
-      long start = environment.nanos();
-      if (isAllOfSmall(file, length) && readWhileJoining(buffer)) {
-        return;
+    if (!atLast && readPeers(range, buffer, start)) {
+      return false;
+    }
+    try {
+      boolean read = last.read(range, buffer, start);
+      files.counts().sourceBytes().add(range.length());
+      return read;
+    } catch (FsException e) {
+      if (e.errno() == Errno.EIO
+          && findLastCopies(range)
+          && readPeers(range, buffer, environment.nanos())) {
+        return false;
       }
-      Range range = new Range(offset, length, until);
-      atSource = atSource || !readPeers(range, buffer, start);
-      try {
-        if (atSource) {
-          readSource(range, buffer, start);
-        }
-      } catch (FsException e) {
-        if (e.errno() != Errno.EIO
-            || file.hasOrigin()
-            || !findLastCopies(range)
-            || !readPeers(range, buffer, environment.nanos())) {
-          throw e;
-        }
-        atSource = false;
-      }
+      throw e;
     }
   }
 
   /** How long ago this host, or one that it waits for, was reading the file's origin. */
   OptionalLong originIdleNanos() {
-    return atOrigin.get() > 0
+    return last instanceof OriginSource origin && origin.isBeingRead()
         ? OptionalLong.of(0)
         : copies.values().stream().flatMapToLong(peer -> peer.originIdleNanos().stream()).min();
   }
@@ -147,19 +134,6 @@ final class Upstream implements AutoCloseable {
     return !whole.isEmpty();
   }
 
-  private boolean readWhileJoining(TransferBuffer buffer) {
-    if (number == 0 || candidates.containsKey(CHAIN)) {
-      return false;
-    }
-    SmallRead read = peers.joinAndRead(file, number, buffer.address());
-    if (read.arrived()) {
-      files.counts().sourceBytes().add(file.size());
-    } else if (!read.holders().isEmpty()) {
-      joined(read.holders());
-    }
-    return read.arrived();
-  }
-
   private boolean readPeers(Range range, TransferBuffer buffer, long start) {
     int length = range.length();
     int piece = CachedReplica.pieceAt(range.offset());
@@ -172,35 +146,11 @@ final class Upstream implements AutoCloseable {
         files.counts().peerBytes().add(length);
         return true;
       }
-      if (!peer.hasFailed()
-          && --left == 0
-          && !file.hasOrigin()
-          && peers.living().contains(file.home())) {
+      if (!peer.hasFailed() && --left == 0 && last.isQuick()) {
         break;
       }
     }
     return false;
-  }
-
-  private void readSource(Range range, TransferBuffer buffer, long start) {
-    long offset = range.offset();
-    int length = range.length();
-    byte[] small = isAllOfSmall(file, length) ? files.readSmallSource(file) : null;
-    if (file.hasOrigin()) {
-      atOrigin.incrementAndGet();
-      try {
-        files.origins().readOrigin(file.inode(), range, buffer, start);
-      } finally {
-        atOrigin.decrementAndGet();
-      }
-      files
-          .origins()
-          .loaded(
-              file.inode(), CachedReplica.pieceAt(offset), ticket == 0 && !loading.getAndSet(true));
-    } else if (!fill(file, buffer, small)) {
-      source().read(offset, length, buffer, ReadSink.into(buffer, length));
-    }
-    files.counts().sourceBytes().add(length);
   }
 
   /** Waits until a peer has the piece, and returns that peer; null if none gets it. */
@@ -217,7 +167,7 @@ final class Upstream implements AutoCloseable {
 
   /** Whether a program has needed bytes that no peer had. */
   boolean hasReadOrigin() {
-    return loading.get();
+    return last instanceof OriginSource origin && origin.wasMissed();
   }
 
   static boolean isSmall(Attributes file) {
@@ -226,15 +176,6 @@ final class Upstream implements AutoCloseable {
 
   static boolean isAllOfSmall(Attributes file, int length) {
     return length == file.size() && isSmall(file);
-  }
-
-  /** Returns false unless these are all bytes of the file. */
-  private static boolean fill(Attributes file, TransferBuffer buffer, byte @Nullable [] whole) {
-    if (whole == null || whole.length != file.size()) {
-      return false;
-    }
-    Memory.put(buffer.address(), whole, 0, whole.length);
-    return true;
   }
 
   /** Unless there are none, these copies stand for the tracker's answer. */
@@ -248,6 +189,13 @@ final class Upstream implements AutoCloseable {
     List<PeerCopy> all = new ArrayList<>();
     for (CachedAt copy : named) {
       all.add(copies.computeIfAbsent(copy, key -> new PeerCopy(files, file, key)));
+    }
+    if (number == 0 && all.size() > 1) { // otherwise all readers would ask the same peer
+      Collections.rotate(all, environment.random().nextInt(all.size()));
+      if (isSmall(file)) { // its keeper gets it, because the next reader asks only there
+        NodeId tracker = peers.trackerOf(file, peers.living());
+        all.sort(Comparator.comparing(peer -> !peer.isAt(tracker)));
+      }
     }
     return new Candidates(all, environment.nanos());
   }
@@ -269,7 +217,9 @@ final class Upstream implements AutoCloseable {
     try {
       known = candidates.get(keeper);
       if (known == null || isUsedUp(keeper, known)) {
-        known = candidatesOf(keeper.equals(CHAIN) ? join() : peers.loadAt(keeper, file.inode(), 0));
+        known =
+            candidatesOf(
+                keeper.equals(CHAIN) ? last.join(number) : peers.loadAt(keeper, file.inode(), 0));
         candidates.put(keeper, known);
       }
       return known.bestFirst;
@@ -285,44 +235,14 @@ final class Upstream implements AutoCloseable {
         && known.bestFirst.stream().allMatch(PeerCopy::hasFailed);
   }
 
-  private List<CachedAt> join() {
-    if (files.isOnlyPrimary(file)) {
-      return List.of();
-    }
-    boolean keeperLoads = file.hasOrigin() && (number == 0 || !files.origins().loadsItself());
-    List<CachedAt> named = new ArrayList<>(peers.join(file, number, ticket, keeperLoads));
-    if (number == 0 && file.hasOrigin() && isSmall(file)) {
-      NodeId keeper =
-          peers.keeperOf(file, 0); // it gets the file, because the next reader asks only there
-      named.sort(Comparator.comparing(copy -> copy.getNode() != keeper.value()));
-    } else if (number == 0 && named.size() > 1) { // otherwise all readers would ask the same peer
-      Collections.rotate(named, environment.random().nextInt(named.size()));
-    }
-    return named;
-  }
-
-  /** As {@link SealedFiles#source}. It closes with this object. */
-  @SuppressWarnings("MustBeClosedChecker") // closed in close()
+  /** As {@link PieceSource.Last#region}. */
   Region source() {
-    Region known = source.get();
-    if (known != null) {
-      return known;
-    }
-    Region opened = files.source(file);
-    known = source.compareAndExchange(null, opened);
-    if (known == null) {
-      return opened;
-    }
-    opened.close();
-    return known;
+    return last.region();
   }
 
   @Override
   public void close() {
     copies.values().forEach(PeerCopy::close);
-    Region opened = source.get();
-    if (opened != null) {
-      opened.close();
-    }
+    last.close();
   }
 }

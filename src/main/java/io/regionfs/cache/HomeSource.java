@@ -1,0 +1,90 @@
+package io.regionfs.cache;
+
+import io.regionfs.data.Origins.Range;
+import io.regionfs.data.ReadSink;
+import io.regionfs.data.Region;
+import io.regionfs.data.SmallRead;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Attributes;
+import io.regionfs.posix.Memory;
+import io.regionfs.proto.CachedAt;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/** The hosts in the layout of a sealed file. */
+final class HomeSource implements PieceSource.Last {
+  private final SealedFiles files;
+  private final Peers peers;
+  private final Attributes file;
+  private final AtomicReference<@Nullable Region> region = new AtomicReference<>();
+
+  HomeSource(SealedFiles files, Attributes file) {
+    this.files = files;
+    this.peers = files.peers();
+    this.file = file;
+  }
+
+  @Override
+  public List<CachedAt> join(long number) {
+    return files.isOnlyPrimary(file) ? List.of() : peers.join(file, number, 0, false);
+  }
+
+  @Override
+  public SmallRead joinAndRead(long number, TransferBuffer buffer) {
+    if (file.layout().hasSeveralParts()
+        || files.isOnlyPrimary(file)
+        || peers.isSilent(file.home())
+        || !isQuick()) {
+      return PieceSource.Last.super.joinAndRead(number, buffer);
+    }
+    SmallRead read =
+        peers.regions().joinAndReadSmall(file, peers.own(file.inode(), number), buffer.address());
+    files.counts().sourceBytes().add(read.arrived() ? file.size() : 0);
+    return new SmallRead(read.arrived(), peers.others(read.holders()));
+  }
+
+  @Override
+  public boolean read(Range range, TransferBuffer buffer, long since) {
+    int length = range.length();
+    byte[] all =
+        Upstream.isAllOfSmall(file, length) && !file.layout().hasSeveralParts()
+            ? files.regions().readSmall(List.of(file.inode()), file.home()).get(file.inode())
+            : null;
+    if (all != null && all.length == length) {
+      Memory.put(buffer.address(), all, 0, length);
+    } else {
+      region().read(range.offset(), length, buffer, ReadSink.into(buffer, length));
+    }
+    return true;
+  }
+
+  @Override
+  public boolean isQuick() {
+    return peers.living().contains(file.home());
+  }
+
+  @Override
+  @SuppressWarnings("MustBeClosedChecker") // closed in close()
+  public Region region() {
+    Region known = region.get();
+    if (known != null) {
+      return known;
+    }
+    Region opened = files.regions().open(file.inode(), file.layout(), false);
+    known = region.compareAndExchange(null, opened);
+    if (known == null) {
+      return opened;
+    }
+    opened.close();
+    return known;
+  }
+
+  @Override
+  public void close() {
+    Region opened = region.get();
+    if (opened != null) {
+      opened.close();
+    }
+  }
+}
