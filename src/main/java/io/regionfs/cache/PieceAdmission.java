@@ -3,6 +3,7 @@ package io.regionfs.cache;
 import static io.regionfs.store.CachedReplica.PIECE_BYTES;
 import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.model.Attributes;
 import io.regionfs.store.CachedReplica;
@@ -31,10 +32,9 @@ final class PieceAdmission {
    */
   private static final long SURE_RUN_BYTES = 2L * PIECE_BYTES;
 
-  /** Who has read so much from the start of a bucket's file is likely to read all of it. */
+  /** Who has read so much from the start is likely to read on to the end. */
   private static final long SURE_START_BYTES = PIECE_BYTES * 3L / 4;
 
-  /** So many times the bytes of such a run are fetched ahead; of any other, twice. */
   private static final int SURE_LEAD = 8;
 
   /** In full memory, pieces ahead take at most this fraction: a part of those on probation. */
@@ -56,15 +56,17 @@ final class PieceAdmission {
   }
 
   /**
-   * A program opens a file that has an origin. After a whole file of a bucket, its read-ahead goes
-   * on here.
+   * A program opens a file that has an origin. The window of a file just read whole goes on here.
    */
   void onOpen(Attributes file) {
     if (hasBatches(file)) {
-      long before = history.takeReadWholeSince(files.environment().nanos() - READING_NANOS);
-      admitAhead(file, 0, SURE_LEAD * before, true);
+      readAhead(file, 0, history.takeReadWholeSince(now() - READING_NANOS), false);
     }
     admitStart(file);
+  }
+
+  private long now() {
+    return files.environment().nanos();
   }
 
   private boolean hasBatches(Attributes file) {
@@ -72,37 +74,27 @@ final class PieceAdmission {
   }
 
   private void admitStart(Attributes file) {
-    boolean unused = admit(file, 0, file.size() <= SMALL_BYTES ? Reason.EARNED : Reason.TOUCHED);
+    admit(file, 0, 1, file.size() <= SMALL_BYTES ? Reason.EARNED : Reason.TOUCHED);
   }
 
   /** A program of this host is about to read the range. */
   void onRead(Attributes file, long offset, int length) {
     CachedReplica replica = cached.find(file.inode());
-    if (replica != null && replica.isWhole()) {
-      cached.credit().earn(2L * LEAST_READ_BYTES);
-      if (hasBatches(file)) {
-        long unused = runWith(file, offset, length);
-      }
-      return;
-    }
-    long run = runWith(file, offset, length);
-    cached.credit().earn(2 * weight(length, run));
-    admitRange(file, offset, length, run);
-    readAhead(file, offset + length, run);
-  }
-
-  /** Records a program's read, and returns the bytes of its run. */
-  private long runWith(Attributes file, long offset, int length) {
-    long now = files.environment().nanos();
-    long run = history.onRead(file.inode(), offset, length, now);
-    if (offset + length == file.size() && hasBatches(file)) {
+    boolean whole = replica != null && replica.isWhole();
+    boolean batches = hasBatches(file);
+    long run = whole && !batches ? 0 : history.onRead(file.inode(), offset, length, now());
+    if (batches && offset + length == file.size()) {
       // Reads that overtake each other can split a run.
-      long longest = history.longestRunSince(file.inode(), now - READING_NANOS);
+      long longest = history.longestRunSince(file.inode(), now() - READING_NANOS);
       if (longest > SURE_RUN_BYTES || isFromStart(file.size(), longest)) {
-        history.onReadWhole(longest, now);
+        history.onReadWhole(longest, now());
       }
     }
-    return run;
+    cached.credit().earn(2 * weight(length, whole ? 0 : run));
+    if (!whole) {
+      admitRange(file, offset, length, run);
+      readAhead(file, offset + length, run, false);
+    }
   }
 
   /** Some reads of the run may have been overtaken. */
@@ -129,35 +121,25 @@ final class PieceAdmission {
     } else if (ticket != 0) {
       var unused = files.admit(PieceClaim.prefetch(file, piece, ticket));
     } else if (allOfPiece) {
-      boolean unused =
-          end > piece + 1 && !isAdmitted(file, piece) && admit(file, piece, end, Reason.NEEDED);
+      if (end > piece + 1 && !isAdmitted(file, piece)) {
+        admit(file, piece, end, Reason.NEEDED);
+      }
       admitRange(file, offset, length, 0); // that host reads ahead itself
     } else if (offset + length == 1) {
       admitStart(file);
     } else {
-      long run = history.onRead(file.inode(), offset, length, files.environment().nanos());
+      long run = history.onRead(file.inode(), offset, length, now());
       cached.credit().earn(weight(length, run));
       admitRange(file, offset, length, run);
-      if (!files.peers().isSpread(file)) {
-        readAhead(file, offset + length, run);
-      } else if (run >= SURE_START_BYTES) {
-        // The next batch has another keeper.
-        admitAhead(
-            file,
-            piece + 1,
-            CachedReplica.startOf(files.queueOf(file).batchEnd(piece) - piece - 1),
-            true);
-      }
+      readAhead(file, offset + length, run, files.peers().isSpread(file));
     }
   }
 
   /** A host fetches for the next one of a chain only what its own programs are likely to read. */
   private void relay(Attributes file, int piece, int end) {
-    long run = history.longestRunSince(file.inode(), files.environment().nanos() - READING_NANOS);
-    if (run > 0 && !files.peers().isSpread(file)) {
-      boolean unused =
-          isAdmitted(file, piece)
-              || admit(file, piece, end, run >= PIECE_BYTES / 4 ? Reason.AHEAD : Reason.TOUCHED);
+    long run = history.longestRunSince(file.inode(), now() - READING_NANOS);
+    if (run > 0 && !files.peers().isSpread(file) && !isAdmitted(file, piece)) {
+      admit(file, piece, end, run >= PIECE_BYTES / 4 ? Reason.AHEAD : Reason.TOUCHED);
     }
   }
 
@@ -179,52 +161,57 @@ final class PieceAdmission {
               || (end - run <= start && run >= size / 4)
               || history.onMiss(file.inode(), piece, Pages.up(read)) > Pages.up(size);
       if (admit(
-          file, piece, read == size ? Reason.NEEDED : earned ? Reason.EARNED : Reason.TOUCHED)) {
+          file,
+          piece,
+          piece + 1,
+          read == size ? Reason.NEEDED : earned ? Reason.EARNED : Reason.TOUCHED)) {
         history.onAdmitted(file.inode(), piece);
       }
     }
   }
 
-  /** Admits a multiple of what has been read in sequence, behind the read. */
-  private void readAhead(Attributes file, long end, long run) {
-    long lead = 2 * run;
-    if (isFromStart(end, run) && hasBatches(file)) {
-      lead = run < SURE_START_BYTES ? 0 : Math.max(REQUEST_BYTES, SURE_LEAD * run);
+  /**
+   * The bytes to fetch behind a run: twice its own. A source with batches answers late, so there a
+   * run from the start gets nothing until it is sure, and then a batch or more.
+   */
+  private static long window(long run, boolean batchesFromStart) {
+    if (!batchesFromStart) {
+      return 2 * run;
     }
-    admitAhead(file, CachedReplica.pieceAt(end - 1) + 1, lead, run > PIECE_BYTES);
+    return run < SURE_START_BYTES ? 0 : Math.max(REQUEST_BYTES, SURE_LEAD * run);
   }
 
-  /** A long lead is admitted in whole batches, so that requests do not shrink to one piece. */
-  private void admitAhead(Attributes file, int next, long leadBytes, boolean displaces) {
-    if (leadBytes < PIECE_BYTES) {
+  /**
+   * Admits the {@link #window} of a run that ends at an offset. A long one is admitted in whole
+   * batches, so that requests do not shrink to one piece.
+   *
+   * @param inBatch whether this host sees only the run's batch, because others have other keepers
+   */
+  private void readAhead(Attributes file, long offset, long run, boolean inBatch) {
+    int next = CachedReplica.pieceAt(offset + PIECE_BYTES - 1);
+    int pieces = CachedReplica.piecesOf(file);
+    if (next == pieces || 2 * run < PIECE_BYTES) {
       return;
     }
     FetchQueue queue = files.queueOf(file);
-    int pieces = CachedReplica.piecesOf(file);
-    long end = Math.min(pieces, next + Math.min(leadBytes, queue.mostBytesAhead()) / PIECE_BYTES);
-    long room = displaces ? cached.roomBytes() / PIECE_BYTES : 0;
-    int displacing = (int) (room / AHEAD_FRACTION);
+    long seen = inBatch ? offset - CachedReplica.startOf(queue.batchStart(next - 1)) : offset;
+    long window = window(run, hasBatches(file) && isFromStart(seen, run));
+    int last = inBatch ? Math.min(pieces, queue.batchEnd(next - 1)) : pieces;
+    int end = (int) Math.min(last, next + Math.min(window, queue.mostBytesAhead()) / PIECE_BYTES);
+    long room = run > PIECE_BYTES ? cached.roomBytes() / PIECE_BYTES : 0;
     int atOnce = (int) Math.min(queue.batchPieces(), room / BATCH_FRACTION);
-    for (int from = firstAbsent(file, next, end);
-        from < end;
-        from = firstAbsent(file, from + 1, end)) {
-      int to = (int) Math.min(queue.batchEnd(from), leadBytes < REQUEST_BYTES ? end : pieces);
-      boolean near = from - next < displacing || (from == next && atOnce > 1);
+    for (int from = next; from < end; from++) {
+      int to = Math.min(queue.batchEnd(from), window < REQUEST_BYTES ? end : last);
+      boolean near = from - next < room / AHEAD_FRACTION || (from == next && atOnce > 1);
       boolean fits = to - from <= atOnce;
-      if (!admit(file, from, to, near && fits ? Reason.AHEAD : Reason.TOUCHED)) {
-        boolean unused = near && !fits && admit(file, from, from + atOnce, Reason.AHEAD);
+      if (!isAdmitted(file, from)
+          && !admit(file, from, to, near && fits ? Reason.AHEAD : Reason.TOUCHED)) {
+        if (near && !fits) {
+          admit(file, from, from + atOnce, Reason.AHEAD);
+        }
         return;
       }
     }
-  }
-
-  private int firstAbsent(Attributes file, int from, long end) {
-    CachedReplica replica = cached.find(file.inode());
-    int piece = from;
-    while (replica != null && piece < end && replica.isAdmitted(piece)) {
-      piece++;
-    }
-    return piece;
   }
 
   private boolean isAdmitted(Attributes file, int piece) {
@@ -232,11 +219,9 @@ final class PieceAdmission {
     return replica != null && replica.isAdmitted(piece);
   }
 
-  private boolean admit(Attributes file, int piece, Reason reason) {
-    return isAdmitted(file, piece) || files.admit(PieceClaim.of(file, piece, reason)) != null;
-  }
-
+  @CanIgnoreReturnValue
   private boolean admit(Attributes file, int first, int end, Reason reason) {
-    return files.admit(new PieceClaim(file, first, end, reason, 0)) != null;
+    return (end == first + 1 && isAdmitted(file, first))
+        || files.admit(new PieceClaim(file, first, end, reason, 0)) != null;
   }
 }
