@@ -256,52 +256,62 @@ public final class CachedReplica {
     return arrival;
   }
 
-  /** Claims and stores a piece whose bytes the caller has, unless another thread is at that. */
+  /** Claims and stores the only piece of a small file, unless another thread is at that. */
   public void put(int index, long address) {
+    assert file.size() < PIECE_BYTES;
     if (claim(index, index + 1) > index) {
       try {
-        store(claimed(index), address);
+        create(claimed(index), address);
       } finally {
         giveBack(index).complete(null);
       }
     }
   }
 
+  private void create(CachedPiece piece, long address) {
+    try {
+      memory.create(address, lengthOf(0), piece);
+      onStored(piece);
+    } catch (FsException e) {
+      owner.failed(this, e);
+    }
+  }
+
   /**
-   * Has the source write a claimed piece, into the piece's own memory if it can. The source's
-   * failure is passed on. If the machine has no memory, the replica is evicted instead.
+   * Has the source write a claimed piece, unless that is evicted. The source's failure is passed
+   * on. If the machine has no memory, the replica is evicted instead.
    *
    * @param buffers lends a buffer for a piece
    */
   public void fill(
       int index, Consumer<TransferBuffer> source, Consumer<Consumer<TransferBuffer>> buffers) {
     CachedPiece piece = claimed(index);
-    if (lengthOf(index) == PIECE_BYTES
-        && memory.tryReceive(owner.fabric(), startOf(index), piece::isAwaited, source)) {
-      publish(piece, () -> memory.publish(startOf(index), startOf(index + 1), piece::isAwaited));
-    } else if (awaits(index)) {
-      buffers.accept(source.andThen(buffer -> store(piece, buffer.address())));
-    }
-  }
-
-  private void store(CachedPiece piece, long address) {
-    publish(
-        piece,
-        () -> memory.store(startOf(piece.index), lengthOf(piece.index), address, piece::isAwaited));
-  }
-
-  private void publish(CachedPiece piece, Runnable inMemory) {
+    boolean[] atSource = {false};
+    Consumer<TransferBuffer> read =
+        buffer -> {
+          atSource[0] = true;
+          source.accept(buffer);
+          atSource[0] = false;
+        };
     try {
-      inMemory.run();
-    } catch (FsException e) {
-      owner.failed(this, e);
-      return;
-    }
-    synchronized (this) {
-      if (!piece.is(State.EVICTED)) {
-        piece.moveTo(State.PRESENT);
-        presentBytes += lengthOf(piece.index);
+      if (awaits(index) && file.size() < PIECE_BYTES) {
+        buffers.accept(read.andThen(buffer -> create(piece, buffer.address())));
+      } else if (awaits(index)) {
+        memory.fill(piece, owner.fabric(), read, buffers);
+        onStored(piece);
       }
+    } catch (FsException e) {
+      if (atSource[0]) {
+        throw e;
+      }
+      owner.failed(this, e);
+    }
+  }
+
+  private synchronized void onStored(CachedPiece piece) {
+    if (!piece.is(State.EVICTED)) {
+      piece.moveTo(State.PRESENT);
+      presentBytes += lengthOf(piece.index);
     }
   }
 

@@ -7,7 +7,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.LibC;
 import io.regionfs.verbs.Fabric;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -29,90 +28,60 @@ final class PieceMemory {
     this.lock = lock;
   }
 
+  /** Stores all of a file that is shorter than a piece. A mapping would cost more. */
+  void create(long address, int length, CachedPiece piece) {
+    lock.exclusiveToWrite();
+    try {
+      if (piece.isAwaited()) {
+        memory.write(0, length, new MemorySource(address));
+        slot.growTo(length);
+      }
+    } finally {
+      lock.unlockExclusive();
+    }
+  }
+
   /**
-   * Large pieces get their memory and bytes through a mapping and without the lock, and so in
-   * parallel. One thread at a time stores each.
+   * Has the source write a piece of a larger file. The piece gets its memory through a mapping and
+   * without the lock, and so in parallel with others. The source writes straight there, unless the
+   * device would pin each piece.
    *
-   * @param awaited asked under the lock, so that no piece is stored after it was freed
+   * @param buffers lends a buffer for that case
    */
-  void store(long offset, int length, long address, BooleanSupplier awaited) {
+  void fill(
+      CachedPiece piece,
+      Fabric fabric,
+      Consumer<TransferBuffer> source,
+      Consumer<Consumer<TransferBuffer>> buffers) {
+    long offset = CachedReplica.startOf(piece.index);
+    int length = piece.replica.lengthOf(piece.index);
     int fd;
     lock.exclusiveToWrite();
     try {
-      if (!awaited.getAsBoolean()) {
-        return;
-      }
-      if (offset + length < PIECE_BYTES) {
-        memory.write(0, length, new MemorySource(address)); // a mapping would cost more
-        slot.growTo(length);
-        return;
-      }
       fd = memory.openToFill(offset + length);
     } finally {
       lock.unlockExclusive();
     }
-    try {
-      memory.fill(fd, offset, address, length);
+    try (TransferBuffer own =
+        fabric.pinsFiles() ? null : memory.tryMapToFill(fabric, fd, offset, length)) {
+      if (own != null) {
+        source.accept(own);
+      } else {
+        buffers.accept(source.andThen(buffer -> memory.fill(fd, offset, buffer.address(), length)));
+      }
+    } catch (RuntimeException | Error e) {
+      memory.cancelFill(fd, offset, (int) piece.bytes());
+      throw e;
     } finally {
-
       LibC.INSTANCE.close(fd);
     }
-    publish(offset, offset + length, awaited);
-  }
-
-  /**
-   * Has the source write a whole piece into the piece's own memory; {@link #publish} follows. If
-   * the source fails, the memory is freed again.
-   *
-   * @return false if the source was not asked. {@link #store} then needs a buffer, as on a device
-   *     that would pin each piece, or reports why there is no memory
-   */
-  boolean tryReceive(
-      Fabric fabric, long offset, BooleanSupplier awaited, Consumer<TransferBuffer> source) {
-    int fd = fabric.pinsFiles() ? -1 : tryOpen(offset + PIECE_BYTES, awaited);
-    if (fd < 0) {
-      return false;
-    }
-    boolean filled = false;
-    try (TransferBuffer landing = memory.tryMapToFill(fabric, fd, offset, PIECE_BYTES)) {
-      if (landing != null) {
-        source.accept(landing);
-        filled = true;
-      }
-    } finally {
-      try {
-        if (!filled) {
-          memory.cancelFill(fd, offset, PIECE_BYTES);
-        }
-      } finally {
-        LibC.INSTANCE.close(fd);
-      }
-    }
-    return filled;
-  }
-
-  /** Returns -1 if the piece is not awaited, or the file cannot be opened. */
-  private int tryOpen(long end, BooleanSupplier awaited) {
-    try {
-      lock.exclusiveToWrite();
-      try {
-        return awaited.getAsBoolean() ? memory.openToFill(end) : -1;
-      } finally {
-        lock.unlockExclusive();
-      }
-    } catch (FsException e) {
-      return -1;
-    }
-  }
-
-  void publish(long offset, long end, BooleanSupplier awaited) {
     lock.exclusiveToWrite();
     try {
-      memory.endFill(offset, end);
-      if (awaited.getAsBoolean()) {
-        slot.growTo(end);
-      } else {
-        memory.free(offset, Pages.up(end));
+      memory.endFill(offset, offset + length);
+      if (piece.isAwaited()) {
+        slot.growTo(offset + length);
+      } else { // an eviction has freed only what was there by then
+        memory.free(offset, offset + piece.bytes());
       }
     } finally {
       lock.unlockExclusive();
