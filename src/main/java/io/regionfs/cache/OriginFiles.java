@@ -1,5 +1,7 @@
 package io.regionfs.cache;
 
+import static java.util.stream.Collectors.toMap;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.data.OriginRegion;
@@ -33,6 +35,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -244,27 +247,20 @@ public final class OriginFiles {
 
   /** The same for all caches that this host has used, by their top directories. */
   public Map<Long, CacheCounts> allCounts() {
-    Map<InodeId, CacheCounts.Builder> all = new HashMap<>();
+    Map<Long, CacheCounts.Builder> all = new HashMap<>();
+    Function<InodeId, CacheCounts.Builder> of =
+        top -> all.computeIfAbsent(top.value(), key -> CacheCounts.newBuilder());
     counts.forEach(
-        (top, own) ->
-            all.put(
-                top,
-                CacheCounts.newBuilder().setOpens(own.opens.sum()).setMisses(own.misses.sum())));
+        (top, own) -> of.apply(top).setOpens(own.opens.sum()).setMisses(own.misses.sum()));
+    origins.troubles().forEach((top, text) -> of.apply(top).setUnreachable(text));
     for (CachedReplica replica : cached.all()) {
       InodeId top = replica.cache();
       if (top != null) {
-        CacheCounts.Builder one = all.computeIfAbsent(top, key -> CacheCounts.newBuilder());
+        CacheCounts.Builder one = of.apply(top);
         one.setCachedBytes(one.getCachedBytes() + replica.presentBytes());
       }
     }
-    origins
-        .troubles()
-        .forEach(
-            (top, text) ->
-                all.computeIfAbsent(top, key -> CacheCounts.newBuilder()).setUnreachable(text));
-    Map<Long, CacheCounts> built = new HashMap<>();
-    all.forEach((top, one) -> built.put(top.value(), one.build()));
-    return built;
+    return all.entrySet().stream().collect(toMap(Map.Entry::getKey, one -> one.getValue().build()));
   }
 
   /** Reads at most a piece for a program without a mount. */

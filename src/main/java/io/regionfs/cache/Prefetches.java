@@ -1,5 +1,6 @@
 package io.regionfs.cache;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -17,6 +18,7 @@ import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -52,27 +54,22 @@ final class Prefetches implements AutoCloseable {
   private final SealedFiles files;
 
   /** By their tickets. */
-  private final Map<Long, Run> runs = new ConcurrentHashMap<>();
+  @GuardedBy("this")
+  private final Map<Long, Run> runs = new HashMap<>();
 
-  private volatile boolean closed;
+  @GuardedBy("this")
+  private boolean closed;
 
   /** One command. It has threads of its own, because another one's origin may hang. */
   private final class Run {
-    final long ticket;
     final Workers threads = new Workers(environment, "cache-prefetch", THREADS);
-    final Map<InodeId, Task> tasks = new ConcurrentHashMap<>();
+    final Map<InodeId, Task> tasks = new HashMap<>();
 
     /** The size of the smallest file that a host has had no room for. */
     final Map<NodeId, Long> refused = new ConcurrentHashMap<>();
 
     /** Whether its files are larger than this host. */
     volatile boolean tooLarge;
-
-    volatile long askedNanos;
-
-    Run(long ticket) {
-      this.ticket = ticket;
-    }
   }
 
   Prefetches(Environment environment, Metadata metadata, SealedFiles files) {
@@ -84,26 +81,7 @@ final class Prefetches implements AutoCloseable {
   /** Completes when all files are finished, or with their progress after a moment. */
   CompletableFuture<CacheReply> ask(Prefetch prefetch) {
     files.origins().prefetching(prefetch.getBytesLeft());
-    Run run =
-        runs.compute(
-            prefetch.getTicket(),
-            (ticket, known) -> {
-              Run asking = known != null ? known : new Run(ticket);
-              asking.askedNanos = environment.nanos();
-              return asking;
-            });
-    if (closed) {
-      run.threads.close();
-    }
-    if (!files.origins().couldHold(prefetch.getBytesLeft())) {
-      run.tooLarge = true;
-    }
-    List<Task> asked = new ArrayList<>();
-    for (long inode : prefetch.getInodesList()) {
-      Task task = run.tasks.computeIfAbsent(new InodeId(inode), key -> new Task(run, key).start());
-      task.askedNanos = environment.nanos();
-      asked.add(task);
-    }
+    List<Task> asked = tasksOf(prefetch, !files.origins().couldHold(prefetch.getBytesLeft()));
     CompletableFuture<?>[] outcomes =
         asked.stream().map(task -> task.outcome).toArray(CompletableFuture<?>[]::new);
     return environment
@@ -115,49 +93,61 @@ final class Prefetches implements AutoCloseable {
                     .build());
   }
 
+  private synchronized List<Task> tasksOf(Prefetch prefetch, boolean tooLarge) {
+    if (closed) {
+      throw new FsException(Errno.EIO, "this node is leaving the cluster");
+    }
+    Run run = runs.computeIfAbsent(prefetch.getTicket(), ticket -> new Run());
+    run.tooLarge = run.tooLarge || tooLarge;
+    List<Task> asked = new ArrayList<>();
+    for (long inode : prefetch.getInodesList()) {
+      Task task =
+          run.tasks.computeIfAbsent(
+              new InodeId(inode), key -> new Task(run, prefetch.getTicket(), key).start());
+      task.askedNanos = environment.nanos();
+      asked.add(task);
+    }
+    return asked;
+  }
+
   private static FsException noRoom() {
     return new FsException(
         Errno.ENOSPC,
         "the host has no free memory for it: remove files, give it more --memory, or make room in its memory cgroup and /dev/shm");
   }
 
-  boolean isEmpty() {
-    return runs.isEmpty();
-  }
-
-  void forgetAbandoned() {
-    for (long ticket : runs.keySet()) {
-      runs.computeIfPresent(
-          ticket,
-          (key, run) -> {
-            run.tasks.values().removeIf(task -> isAbandoned(task.askedNanos));
-            if (!isAbandoned(run.askedNanos)) {
-              return run;
-            }
-            run.threads.close(); // or each command that an origin has outlasted would leave threads
-            return null;
-          });
+  /** Returns whether commands remain. One that an origin has outlasted leaves no threads. */
+  synchronized boolean forgetAbandoned() {
+    for (Run run : runs.values()) {
+      run.tasks.values().removeIf(Task::isAbandoned);
+      if (run.tasks.isEmpty()) {
+        run.threads.close();
+      }
     }
-  }
-
-  private boolean isAbandoned(long askedNanos) {
-    return environment.nanos() - askedNanos > ABANDONED_NANOS;
+    runs.values().removeIf(run -> run.tasks.isEmpty());
+    return !runs.isEmpty();
   }
 
   @Override
   public void close() {
-    closed = true;
-    runs.values().forEach(run -> run.threads.closeAndAwait(SealedFiles.CLOSING));
+    List<Run> last;
+    synchronized (this) {
+      closed = true;
+      last = List.copyOf(runs.values());
+    }
+    last.forEach(run -> run.threads.closeAndAwait(SealedFiles.CLOSING));
   }
 
   private final class Task {
     private final Run run;
+    private final long ticket;
     private final InodeId inode;
     private final CompletableFuture<CacheOutcome> outcome = new CompletableFuture<>();
     private volatile long askedNanos = environment.nanos();
     private volatile @Nullable CachedReplica replica;
 
-    Task(Run run, InodeId inode) {
+    Task(Run run, long ticket, InodeId inode) {
+      this.ticket = ticket;
       this.run = run;
       this.inode = inode;
     }
@@ -186,8 +176,12 @@ final class Prefetches implements AutoCloseable {
       }
     }
 
+    boolean isAbandoned() {
+      return environment.nanos() - askedNanos > ABANDONED_NANOS;
+    }
+
     private void requireAsked() {
-      if (isAbandoned(askedNanos)) {
+      if (isAbandoned()) {
         throw new FsException(Errno.ETIMEDOUT, "the command has paused: run it again");
       }
     }
@@ -210,13 +204,12 @@ final class Prefetches implements AutoCloseable {
         loadSpread(file);
         return 0;
       }
-      boolean anyHost =
-          file.hasOrigin(); // what counts is that the files of a cache leave the origin
+      boolean anyHost = file.hasOrigin(); // what counts is that it leaves the origin
       boolean leftToKeeper = anyHost && run.tooLarge && files.origins().leavesToKeeper(file);
       if (leftToKeeper && loadAtPeers(file, List.of())) {
         return 0;
       }
-      if (loadHere(PieceClaim.prefetch(file, run.ticket))) {
+      if (loadHere(PieceClaim.prefetch(file, ticket))) {
         return file.size();
       }
       if (anyHost && ((!leftToKeeper && loadAtPeers(file, List.of())) || spillOver(file))) {
@@ -250,7 +243,7 @@ final class Prefetches implements AutoCloseable {
 
     /** Loads each piece at its keeper, or here if that is full. */
     private void loadSpread(Attributes file) {
-      try (Upstream upstream = new Upstream(files, file, 0, run.ticket)) {
+      try (Upstream upstream = new Upstream(files, file, 0, ticket)) {
         List<Integer> firsts = IntStream.range(0, FetchQueue.ORIGIN_STREAMS).boxed().toList();
         files.await(
             file.inode(),
@@ -265,7 +258,7 @@ final class Prefetches implements AutoCloseable {
           piece += FetchQueue.ORIGIN_STREAMS) {
         requireAsked();
         if (upstream.awaitPeer(piece) == null
-            && !loadHere(PieceClaim.prefetch(file, piece, run.ticket))) {
+            && !loadHere(PieceClaim.prefetch(file, piece, ticket))) {
           throw noRoom();
         }
       }
@@ -277,7 +270,7 @@ final class Prefetches implements AutoCloseable {
      * @param copies none: those that its keeper names
      */
     private boolean loadAtPeers(Attributes file, List<CachedAt> copies) {
-      try (Upstream upstream = new Upstream(files, file, 0, run.ticket)) {
+      try (Upstream upstream = new Upstream(files, file, 0, ticket)) {
         upstream.joined(copies);
         return IntStream.range(0, CachedReplica.piecesOf(file))
             .allMatch(piece -> upstream.awaitPeer(piece) != null);
@@ -290,7 +283,7 @@ final class Prefetches implements AutoCloseable {
         if (file.size() >= run.refused.getOrDefault(host, Long.MAX_VALUE)) {
           continue;
         }
-        List<CachedAt> copies = files.peers().loadAt(host, file.inode(), run.ticket);
+        List<CachedAt> copies = files.peers().loadAt(host, file.inode(), ticket);
         if (!copies.isEmpty()) {
           return loadAtPeers(file, copies);
         }

@@ -255,9 +255,9 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     if (fetches.isEmpty()) {
       buffers.free();
     }
-    prefetches.forgetAbandoned();
+
     peers.tracker().forgetSilent();
-    return !fetches.isEmpty() || !prefetches.isEmpty() || !peers.tracker().isEmpty();
+    return prefetches.forgetAbandoned() || !fetches.isEmpty() || !peers.tracker().isEmpty();
   }
 
   static FsException interrupted(InodeId file, InterruptedException e) {
