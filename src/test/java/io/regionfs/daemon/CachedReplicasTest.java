@@ -224,6 +224,22 @@ class CachedReplicasTest {
   }
 
   @Test
+  void aPrefetchOfAFileThatIsThereEndsAtOnceAndAsksNoOtherHost() {
+    cluster.addAll(2, 32 * MIB);
+    ModelFile file = made.sealed(host(0), InodeId.ROOT, 20 * MIB);
+    assertThat(operator.prefetch(host(1), file)).isEmpty();
+
+    var calls = cluster.network.record(call -> call.request().hasHome());
+    long start = cluster.environment().nanos();
+    assertThat(operator.prefetch(host(1), file)).isEmpty();
+    assertThat(calls)
+        .singleElement()
+        .matches(call -> call.request().getHome().getCache().hasPrefetch());
+    assertThat(Duration.ofNanos(cluster.environment().nanos() - start))
+        .isLessThan(Duration.ofMillis(100));
+  }
+
+  @Test
   void aReplicaEndsWithItsFileAlsoIfItsHomeHasBecomeABackup() {
     cluster.addAll(2, 8 * MIB);
     ModelFiles.set(host(0), InodeId.ROOT, "replicas", "2");
