@@ -1,5 +1,6 @@
 /**
- * Fetches sealed files into cached replicas, from other hosts' replicas where it can.
+ * Fetches sealed files into cached replicas: {@link PieceAdmission} asks for room, and {@link
+ * Fetch} brings the pieces from their {@link PieceSource}s.
  *
  * <p>Invariant: a cached replica is no part of a layout, and nothing that hosts know of each
  * other's replicas has to be right. A host reads a range of a peer's replica only after the peer
