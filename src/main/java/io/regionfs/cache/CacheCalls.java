@@ -22,9 +22,6 @@ public final class CacheCalls {
   /** Well within the deadline of a call. */
   private static final Duration LONGEST_WAIT = Duration.ofSeconds(1);
 
-  /** For each of several files, so that the answer fits into one message. */
-  private static final int FEW_NAMED = 4;
-
   private final SealedFiles files;
   private final CachedReplicas cached;
   private final ReplicaAudit audit;
@@ -47,7 +44,7 @@ public final class CacheCalls {
 
   /** Whether {@link #answer} returns at once, so that the transport's thread can call it. */
   public static boolean isQuick(CacheCall call) {
-    return call.hasWant() || call.hasJoin() || call.hasJoinAll() || call.hasLoad();
+    return call.hasWant() || call.hasJoin() || call.hasLoad();
   }
 
   /** Never waits for another host. Fails with an {@link FsException}, here or in the result. */
@@ -67,10 +64,7 @@ public final class CacheCalls {
             files.demanded());
       }
       case JOIN -> reply.addAllHolders(join(call.getJoin()));
-      case JOIN_ALL -> // of hosts up to 0.7.0
-          call.getJoinAll()
-              .getReplicasList()
-              .forEach(one -> join(one).stream().limit(FEW_NAMED).forEach(reply::addHolders));
+
       case WATCH -> audit.departures().watchedBy(new NodeId(call.getWatch()));
       case LEAVE -> audit.departures().left(new NodeId(call.getLeave()));
       case ANNOUNCE -> reply.setSameSession(files.peers().tracker().announce(call.getAnnounce()));
@@ -80,7 +74,9 @@ public final class CacheCalls {
           call.getRestore().getInodesList().stream()
               .filter(inode -> audit.promiseRestore(new InodeId(inode)))
               .forEach(reply::addInodes);
-      case CALL_NOT_SET -> throw new FsException(Errno.EOPNOTSUPP, "an unknown call to the cache");
+      // Hosts up to 0.7.0 join file by file when JOIN_ALL fails.
+      case JOIN_ALL, CALL_NOT_SET ->
+          throw new FsException(Errno.EOPNOTSUPP, "an unknown call to the cache");
     }
     return CompletableFuture.completedFuture(reply.build());
   }

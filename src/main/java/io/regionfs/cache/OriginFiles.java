@@ -33,7 +33,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -47,8 +46,6 @@ import org.jspecify.annotations.Nullable;
  * which saves a transfer and a replica. Safe for use by many threads.
  */
 public final class OriginFiles {
-  /** A running prefetch asks more often. */
-  private static final long PREFETCH_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   /** How long an open of a file that is partly in memory waits for the origin. */
   private static final Duration CHECK = Duration.ofSeconds(1);
@@ -67,13 +64,11 @@ public final class OriginFiles {
   /** The latest check of each cache that its origin has not answered in time. */
   private final Map<InodeId, CompletableFuture<Void>> overdue = new ConcurrentHashMap<>();
 
-  private volatile long loadsItselfUntil;
-
   private record Counts(LongAdder opens, LongAdder misses) {}
 
   OriginFiles(SealedFiles.Host host, SealedFiles files) {
     this.environment = host.environment();
-    this.loadsItselfUntil = environment.nanos();
+
     this.origins = host.origins();
     this.metadata = host.metadata();
     this.cached = host.memory().cached();
@@ -138,32 +133,10 @@ public final class OriginFiles {
     }
   }
 
-  /** A command is about to prefetch so many bytes to this host; 0: it does not say. */
-  void prefetching(long bytes) {
-    cached.measureRoom();
-    if (bytes > 0 && bytes <= cached.freeBytes()) {
-      loadsItselfUntil = environment.nanos() + PREFETCH_NANOS;
-    } else if (!couldHold(bytes)) {
-      loadsItselfUntil = environment.nanos();
-    }
-  }
-
   /** Whether the keeper is asked only who has a file, and begins no replica for this host. */
-  boolean loadsItself() {
-    return loadsItselfUntil - environment.nanos() > 0;
-  }
-
-  /** Whether this host could hold so many bytes, if it gave up its other replicas. */
-  boolean couldHold(long bytes) {
-    return bytes <= cached.roomBytes();
-  }
-
-  /**
-   * Whether a prefetch that this host cannot hold leaves the file to its keeper. A duplicate would
-   * push out files that only this host has.
-   */
-  boolean leavesToKeeper(Attributes file) {
-    return !loadsItself() && !keeps(file, 0) && cached.find(file.inode()) == null;
+  boolean loadsItself(InodeId file) {
+    CachedReplica replica = cached.find(file);
+    return replica != null && replica.isOfWholePrefetch();
   }
 
   /** Whether this host loads the piece from an origin for the cluster. */

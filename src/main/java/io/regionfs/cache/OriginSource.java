@@ -25,7 +25,8 @@ final class OriginSource implements PieceSource.Last {
 
   @Override
   public List<CachedAt> join(long number) {
-    return files.peers().join(file, number, ticket, number == 0 || !files.origins().loadsItself());
+    boolean keeperLoads = number == 0 || !files.origins().loadsItself(file.inode());
+    return files.peers().join(file, number, ticket, keeperLoads);
   }
 
   @Override

@@ -13,6 +13,7 @@ import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.Prefetch;
 import io.regionfs.store.CachedReplica;
+import io.regionfs.store.CachedReplicas;
 import io.regionfs.store.PieceClaim;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
@@ -51,6 +52,7 @@ final class Prefetches implements AutoCloseable {
 
   private final Environment environment;
   private final Metadata metadata;
+  private final CachedReplicas cached;
   private final SealedFiles files;
 
   /** By their tickets. */
@@ -72,16 +74,17 @@ final class Prefetches implements AutoCloseable {
     volatile boolean tooLarge;
   }
 
-  Prefetches(Environment environment, Metadata metadata, SealedFiles files) {
-    this.environment = environment;
-    this.metadata = metadata;
+  Prefetches(SealedFiles.Host host, SealedFiles files) {
+    this.environment = host.environment();
+    this.metadata = host.metadata();
+    this.cached = host.memory().cached();
     this.files = files;
   }
 
   /** Completes when all files are finished, or with their progress after a moment. */
   CompletableFuture<CacheReply> ask(Prefetch prefetch) {
-    files.origins().prefetching(prefetch.getBytesLeft());
-    List<Task> asked = tasksOf(prefetch, !files.origins().couldHold(prefetch.getBytesLeft()));
+    cached.measureRoom();
+    List<Task> asked = tasksOf(prefetch, prefetch.getBytesLeft() > cached.roomBytes());
     CompletableFuture<?>[] outcomes =
         asked.stream().map(task -> task.outcome).toArray(CompletableFuture<?>[]::new);
     return environment
@@ -200,12 +203,14 @@ final class Prefetches implements AutoCloseable {
       if (file.size() == 0 || files.needsNoReplica(file)) {
         return file.size();
       }
-      if (files.peers().isSpread(file) && !files.origins().couldHold(file.size())) {
+      if (files.peers().isSpread(file) && file.size() > cached.roomBytes()) {
         loadSpread(file);
         return 0;
       }
       boolean anyHost = file.hasOrigin(); // what counts is that it leaves the origin
-      boolean leftToKeeper = anyHost && run.tooLarge && files.origins().leavesToKeeper(file);
+      // A duplicate would push out files that only this host has.
+      boolean leftToKeeper =
+          anyHost && run.tooLarge && !files.origins().keeps(file, 0) && cached.find(inode) == null;
       if (leftToKeeper && loadAtPeers(file, List.of())) {
         return 0;
       }

@@ -121,7 +121,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     this.admission = new PieceAdmission(this, cached);
     this.keeperReads = new KeeperReads(this, cached);
     this.audit = new ReplicaAudit(host, this);
-    this.prefetches = new Prefetches(environment, host.metadata, this);
+    this.prefetches = new Prefetches(host, this);
     this.calls = new CacheCalls(this, cached, audit, prefetches);
     host.metadata.whenNodesChange(audit::onNodesChanged);
     cached.whenEvicted(audit::onEvicted);

@@ -467,7 +467,7 @@ public final class CachedReplica {
     ofWholePrefetch = true;
   }
 
-  boolean isOfWholePrefetch() {
+  public boolean isOfWholePrefetch() {
     return ofWholePrefetch;
   }
 
