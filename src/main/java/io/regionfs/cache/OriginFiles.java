@@ -119,7 +119,6 @@ public final class OriginFiles {
     }
     CompletableFuture<Void> check =
         CompletableFuture.runAsync(() -> origins.prepare(file, Duration.ZERO), files.demanded());
-
     try {
       files.await(file, environment.completeAfter(check.thenApply(done -> true), CHECK, false));
     } catch (FsException e) {

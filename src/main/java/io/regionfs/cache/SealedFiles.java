@@ -255,7 +255,6 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     if (fetches.isEmpty()) {
       buffers.free();
     }
-
     peers.tracker().forgetSilent();
     return prefetches.forgetAbandoned() || !fetches.isEmpty() || !peers.tracker().isEmpty();
   }

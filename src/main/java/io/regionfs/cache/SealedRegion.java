@@ -58,19 +58,6 @@ final class SealedRegion extends ReadOnlyRegion {
     read(offset, readable(offset, length, staging), staging, sink, false);
   }
 
-  @Override
-  public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    int count = readable(offset, length, staging);
-    read(offset, count, staging, sink, true);
-    if (size() >= CachedReplica.PIECE_BYTES) {
-      paged = true;
-      cached.onPaged(file, offset, count);
-      if (closed) { // the kernel has had its answer
-        cached.onClosed(file);
-      }
-    }
-  }
-
   /**
    * @param lends whether the sink may get a replica's own memory, as {@link CachedReplica#lend}
    *     says
@@ -101,6 +88,19 @@ final class SealedRegion extends ReadOnlyRegion {
       }
     }
     sink.accept(staging.address(), count);
+  }
+
+  @Override
+  public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    int count = readable(offset, length, staging);
+    read(offset, count, staging, sink, true);
+    if (size() >= CachedReplica.PIECE_BYTES) {
+      paged = true;
+      cached.onPaged(file, offset, count);
+      if (closed) { // the kernel has had its answer
+        cached.onClosed(file);
+      }
+    }
   }
 
   @Override

@@ -398,8 +398,7 @@ final class RegionMemory {
 
   /** Frees the pages of a fill that has failed. */
   void cancelFill(int fd, long offset, int length) {
-    BackingFiles.fallocate(
-        fd, inode, LibC.FALLOC_FL_PUNCH_HOLE | LibC.FALLOC_FL_KEEP_SIZE, offset, length);
+    BackingFiles.punch(fd, inode, offset, offset + length);
   }
 
   /** Adds the filled pages to the set. */
