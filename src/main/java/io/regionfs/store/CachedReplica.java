@@ -343,19 +343,27 @@ public final class CachedReplica {
             sink.accept(address, count);
           }
         };
-    try {
-      if (file.size() < PIECE_BYTES) { // for a small file, a mapping would cost more
-        region.readUnmapped(offset, length, staging.address());
-        ifPresent.accept(staging.address(), length);
-      } else {
-        region.read(offset, length, staging, ifPresent);
-      }
-    } catch (FsException e) {
-      if (lent[0] || !(region.hasLostFile() || evicted)) {
-        throw e;
+    // For a small file, a mapping would cost more.
+    for (boolean maps = file.size() >= PIECE_BYTES; true; maps = false) {
+      try {
+        if (maps) {
+          region.read(offset, length, staging, ifPresent);
+        } else {
+          region.readUnmapped(offset, length, staging.address());
+          ifPresent.accept(staging.address(), length);
+        }
+        return lent[0];
+      } catch (FsException e) {
+        if (!lent[0] && (region.hasLostFile() || evicted)) {
+          return false;
+        }
+        if (lent[0]
+            || !maps
+            || e.errno() != Errno.ENOMEM) { // or ulimit -v allows no further mapping
+          throw e;
+        }
       }
     }
-    return lent[0];
   }
 
   /** As {@link Region#passThrough}; null unless the replica is whole. */

@@ -158,7 +158,6 @@ final class ReplicaArguments {
     Set<Path> walked = new HashSet<>();
     while (!left.isEmpty()) {
       MountedPath path = left.remove();
-
       String top = checked ? path.node().control().pathInMount(path.path()) : "";
       int prefix = NativeText.of(path.path().toString()).length();
       if (!Files.isDirectory(path.path())) {
