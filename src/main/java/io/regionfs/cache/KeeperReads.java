@@ -89,7 +89,7 @@ final class KeeperReads {
 
     private boolean isKept() {
       return !files.peers().isSilent(keeper)
-          && files.peers().regions().hasSmallCached(file.inode(), keeper);
+          && files.peers().regions().readSmallCached(file.inode(), keeper, null);
     }
 
     /** Reads a range within the file to the start of the buffer. */

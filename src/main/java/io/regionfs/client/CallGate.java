@@ -101,6 +101,11 @@ record CallGate(ClusterMember self, FabricListener memory) {
     }
 
     @Override
+    public long attachPayload(int bytes) {
+      return caller.attachPayload(bytes);
+    }
+
+    @Override
     public boolean isToReadOnlyHost() {
       return caller.isToReadOnlyHost();
     }

@@ -12,6 +12,7 @@ import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.NotPrimary;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -57,9 +58,15 @@ final class HomeClient {
    */
   HomeReply once(HomeConnection link, HomeCall call, Duration deadline)
       throws RpcException, InterruptedException {
+    return once(link, call, deadline, null);
+  }
+
+  /** The same, with memory for a payload. */
+  HomeReply once(HomeConnection link, HomeCall call, Duration deadline, @Nullable Payload payload)
+      throws RpcException, InterruptedException {
     Request request = begin(call);
     try {
-      return granted(send(link, request, deadline));
+      return granted(send(link, request, deadline, payload));
     } finally {
       end(request.getSequence());
     }
@@ -70,7 +77,8 @@ final class HomeClient {
     List<Reply> reply = new ArrayList<>(1);
     Request request = begin(call);
     try {
-      return homes.tryOnce(home, link -> reply.add(send(link, request, homes.options().attempt())))
+      return homes.tryOnce(
+              home, link -> reply.add(send(link, request, homes.options().attempt(), null)))
           ? reply.get(0)
           : null;
     } finally {
@@ -156,7 +164,7 @@ final class HomeClient {
       request = numbered;
       Reply reply;
       try {
-        reply = send(link, unanswered ? withAge(numbered) : numbered, deadline);
+        reply = send(link, unanswered ? withAge(numbered) : numbered, deadline, null);
       } catch (RpcException e) {
         unanswered |= e.outcome() == RpcException.Outcome.UNKNOWN;
         throw e;
@@ -187,13 +195,15 @@ final class HomeClient {
    * A call gets more than the usual time only while its connection is open. Only the heartbeats of
    * that connection tell a host that has much to do from one that is gone.
    */
-  private Reply send(HomeConnection link, Request request, Duration deadline)
+  private Reply send(
+      HomeConnection link, Request request, Duration deadline, @Nullable Payload payload)
       throws RpcException, InterruptedException {
     long usualEnd = homes.environment().nanos() + homes.options().attempt().toNanos();
     return link.call(
         request,
         deadline,
-        () -> homes.environment().nanos() - usualEnd >= 0 && !link.connection().isOpen());
+        () -> homes.environment().nanos() - usualEnd >= 0 && !link.connection().isOpen(),
+        payload);
   }
 
   static HomeReply granted(Reply reply) {

@@ -3,6 +3,7 @@ package io.regionfs.data;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.threads.Environment;
@@ -10,6 +11,7 @@ import io.regionfs.verbs.Connection;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A connection to a home, with a client to call it. When the connection is closed, all slots and
@@ -109,20 +111,21 @@ final class HomeConnection {
    * Calls the home. If the thread is interrupted while a change is under way, the connection is
    * given up, as in a transfer: the change must not arrive after later ones.
    */
-  Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
+  Reply call(
+      Request request, Duration deadline, BooleanSupplier abandoned, @Nullable Payload payload)
       throws RpcException, InterruptedException {
     if (Thread.interrupted()) {
       throw new InterruptedException("interrupted before the request was sent");
     }
     if (isUrgent(request.getHome())) {
-      return send(request, deadline, abandoned);
+      return send(request, deadline, abandoned, payload);
     }
     boolean queues = !calls.tryEnter(1);
     if (queues && request.getHome().hasReadFiles()) {
       for (Spare spare : spares) {
         if (spare.calls.tryEnter(1)) {
           try {
-            return spare.client.call(request, deadline, abandoned);
+            return spare.client.call(request, deadline, abandoned, payload);
           } finally {
             spare.calls.leave(1, true);
           }
@@ -137,7 +140,7 @@ final class HomeConnection {
       if (queues) {
         requireStillAllowed();
       }
-      reply = send(request, deadline, abandoned);
+      reply = send(request, deadline, abandoned, payload);
       return reply;
     } finally {
       calls.leave(1, reply != null);
@@ -156,10 +159,11 @@ final class HomeConnection {
     return call.hasRenewTurn();
   }
 
-  private Reply send(Request request, Duration deadline, BooleanSupplier abandoned)
+  private Reply send(
+      Request request, Duration deadline, BooleanSupplier abandoned, @Nullable Payload payload)
       throws RpcException, InterruptedException {
     try {
-      return client.call(request, deadline, abandoned);
+      return client.call(request, deadline, abandoned, payload);
     } catch (InterruptedException e) {
       if (!isHarmlessWhenLate(request.getHome())) {
         connection.abandon();

@@ -11,6 +11,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.posix.Memory;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.AskLoad;
 import io.regionfs.proto.BeginPart;
@@ -30,6 +31,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Staged;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
+import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
@@ -110,7 +112,7 @@ public final class RemoteRegions implements Regions {
       leases.writeBy(RemoteAccess.to(homesOfLeases, workspaces, null));
     }
     this.batches = new ScratchPool<>(fabric, MemoryBatch::new);
-    this.smallFiles = new SmallFileCalls(fabric, homes, caller);
+    this.smallFiles = new SmallFileCalls(homes, caller);
   }
 
   public Environment environment() {
@@ -276,16 +278,28 @@ public final class RemoteRegions implements Regions {
 
   @Override
   public Map<InodeId, byte[]> readSmall(List<InodeId> files, NodeId home) {
-    return smallFiles.read(files, home, ReadFiles.newBuilder());
+    return smallFiles.read(files, home);
   }
 
   /**
-   * Reads all of a small file from a host's cached replica to an address. False if it cannot send
-   * them now.
+   * Reads all of a small file from a host's cached replica. False if it cannot send them now.
+   *
+   * @param bytes as large as the file; null: only asks whether the host has it
    */
+  public boolean readSmallCached(InodeId file, NodeId host, @Nullable Payload bytes) {
+    ReadFiles.Builder ask = ReadFiles.newBuilder().addInodes(file.value()).setCached(true);
+    return smallFiles.read(host, ask, bytes).arrived();
+  }
+
+  /** The same to an address. */
   public boolean readSmallCached(Attributes file, NodeId host, long address) {
-    ReadFiles.Builder ask = ReadFiles.newBuilder().addInodes(file.inode().value()).setCached(true);
-    return smallFiles.readTo(address, (int) file.size(), host, ask.build()).arrived();
+    try (Payload bytes = new Payload((int) file.size())) {
+      boolean arrived = readSmallCached(file.inode(), host, bytes);
+      if (arrived) {
+        Memory.copy(bytes.address(), address, file.size());
+      }
+      return arrived;
+    }
   }
 
   /**
@@ -293,14 +307,13 @@ public final class RemoteRegions implements Regions {
    */
   public SmallRead joinAndReadSmall(Attributes file, CachedAt own, long address) {
     ReadFiles.Builder ask = ReadFiles.newBuilder().addInodes(file.inode().value()).setJoin(own);
-    return smallFiles.readTo(address, (int) file.size(), file.home(), ask.build());
-  }
-
-  /** Whether {@link #readSmallCached} would find the file. */
-  public boolean hasSmallCached(InodeId file, NodeId host) {
-    return smallFiles
-        .read(List.of(file), host, ReadFiles.newBuilder().setCached(true).setWithoutBytes(true))
-        .containsKey(file);
+    try (Payload bytes = new Payload((int) file.size())) {
+      SmallRead read = smallFiles.read(file.home(), ask, bytes);
+      if (read.arrived()) {
+        Memory.copy(bytes.address(), address, file.size());
+      }
+      return read;
+    }
   }
 
   @Override
@@ -469,6 +482,5 @@ public final class RemoteRegions implements Regions {
     homesOfLeases.close();
     workspaces.close();
     batches.close();
-    smallFiles.close();
   }
 }

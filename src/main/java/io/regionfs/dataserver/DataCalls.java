@@ -37,6 +37,7 @@ import io.regionfs.proto.WriteLeaseEnd;
 import io.regionfs.replication.Backup;
 import io.regionfs.replication.PrimaryReplica;
 import io.regionfs.replication.WriteLeaseHolder;
+import io.regionfs.rpc.RpcResponder;
 import io.regionfs.store.AppendLock;
 import io.regionfs.store.AppendLog;
 import io.regionfs.store.BackupReplicas;
@@ -50,6 +51,7 @@ import io.regionfs.store.MappedChunk;
 import io.regionfs.store.MemoryBytes;
 import io.regionfs.store.MemorySource;
 import io.regionfs.store.SlotTable;
+import io.regionfs.store.SmallFileReplies;
 import io.regionfs.store.Staging;
 import io.regionfs.store.Wanted;
 import io.regionfs.verbs.Access;
@@ -66,6 +68,9 @@ final class DataCalls {
   private static final long TURN_BYTES = 1;
 
   private static final long MOST_EXPOSED_BYTES = 64 * MappedChunk.BYTES;
+
+  /** Copying so many bytes takes no longer than waking another thread for it. */
+  private static final long QUICK_READ_BYTES = 256 << 10;
 
   /** A call drops no further file after this time, so that it keeps its deadline. */
   private static final long DROPPING_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -109,7 +114,7 @@ final class DataCalls {
   }
 
   private boolean canReadAtOnce(ReadFiles ask) {
-    if (ask.getInodesCount() != 1 || !memory.smallFiles().keepsReleased(ask)) {
+    if (ask.getInodesCount() != 1) {
       return false;
     }
     InodeId inode = new InodeId(ask.getInodes(0));
@@ -117,7 +122,13 @@ final class DataCalls {
         ask.getCached() ? memory.cached().findWhole(inode) : memory.findOrNull(inode);
     return region != null
         && !region.isBusy()
-        && memory.smallFiles().isQuick(ask, region.slot().size());
+        && (ask.getWithoutBytes() || region.slot().size() <= QUICK_READ_BYTES);
+  }
+
+  Reply readFiles(ReadFiles ask, RpcResponder responder) {
+    return HomeReplies.files(
+        SmallFileReplies.answer(
+            ask, responder, ask.getCached() ? memory.cached()::useWhole : memory::findOrNull));
   }
 
   private boolean canAppendAtOnce(HomeCall call) {
@@ -217,14 +228,6 @@ final class DataCalls {
         return call.getMaybeUnwritten() && memory.wasNeverWritten(inode)
             ? HomeReplies.UNWRITTEN
             : HomeReplies.stat(findAsHome(call), inode, call.getChangesSince());
-      }
-      case READ_FILES -> {
-        ReadFiles ask = call.getReadFiles();
-        return HomeReplies.files(
-            memory
-                .smallFiles()
-                .answer(
-                    ask, access, ask.getCached() ? memory.cached()::useWhole : memory::findOrNull));
       }
       case EXPOSE -> {
         return expose(find(call), call, caller, access);

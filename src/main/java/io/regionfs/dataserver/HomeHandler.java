@@ -312,9 +312,11 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       }
       changes.admit(request);
       catchUp(call);
-      List<CachedAt> holders = joinToRead(call);
-      if (!holders.isEmpty()) {
-        return HomeReplies.files(FileBytesList.newBuilder().addAllHolders(holders));
+      if (call.hasReadFiles()) {
+        List<CachedAt> holders = joinToRead(call);
+        return holders.isEmpty()
+            ? calls.readFiles(call.getReadFiles(), responder)
+            : HomeReplies.files(FileBytesList.newBuilder().addAllHolders(holders));
       }
       if (AdminCalls.answers(call)) {
         return adminCalls.answer(call);

@@ -4,6 +4,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Calls one node or process, whoever has its address by now. Each request says whom it is meant
@@ -25,7 +26,15 @@ public final class AddressedClient implements RpcClient {
   @Override
   public Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
       throws RpcException, InterruptedException {
-    Reply reply = client.call(request.toBuilder().mergeFrom(envelope).build(), deadline, abandoned);
+    return call(request, deadline, abandoned, null);
+  }
+
+  @Override
+  public Reply call(
+      Request request, Duration deadline, BooleanSupplier abandoned, @Nullable Payload payload)
+      throws RpcException, InterruptedException {
+    Reply reply =
+        client.call(request.toBuilder().mergeFrom(envelope).build(), deadline, abandoned, payload);
     if (reply.getMisdirected()) {
       throw new RpcException(RpcException.Outcome.NOT_SENT, reply.getDetail());
     }

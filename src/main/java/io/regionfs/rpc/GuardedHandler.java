@@ -77,6 +77,11 @@ public final class GuardedHandler implements RpcHandler {
     }
 
     @Override
+    public long attachPayload(int bytes) {
+      return target.attachPayload(bytes);
+    }
+
+    @Override
     public void reply(Reply reply) {
       if (!replied.compareAndSet(false, true)) {
         LOG.error("a second reply to one request was dropped: {}", reply.getResultCase());

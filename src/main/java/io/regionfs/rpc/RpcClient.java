@@ -4,6 +4,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Makes calls to one peer. It connects when a call needs it, and again after a connection was lost.
@@ -35,6 +36,18 @@ public interface RpcClient extends AutoCloseable {
    */
   Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
       throws RpcException, InterruptedException;
+
+  /**
+   * The same, and the server may {@linkplain RpcResponder#attachPayload attach a payload} to its
+   * reply, if this transport can carry one.
+   *
+   * @param payload the caller closes it, also after a failure; null: none is wanted
+   */
+  default Reply call(
+      Request request, Duration deadline, BooleanSupplier abandoned, @Nullable Payload payload)
+      throws RpcException, InterruptedException {
+    return call(request, deadline, abandoned);
+  }
 
   /**
    * Breaks the connection, if there is one, so that a request that its caller has given up does not

@@ -12,6 +12,15 @@ public interface RpcResponder {
   void reply(Reply reply);
 
   /**
+   * Returns the address of memory whose bytes reach the caller's {@link Payload} before the reply.
+   * The handler fills all of it, and then replies. Returns 0 if the caller has offered too little
+   * memory or this host has none; the bytes then have to be part of the reply. Called at most once.
+   */
+  default long attachPayload(int bytes) {
+    return 0;
+  }
+
+  /**
    * Whether the caller has proved only the secret of read-only hosts. Other callers may mark their
    * requests as read-only too, of their own accord.
    */

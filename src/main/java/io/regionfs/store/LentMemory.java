@@ -72,7 +72,6 @@ public final class LentMemory implements Regions {
   private final RegionContext host;
   private final LoopbackAtomics loopback;
   private final Staging staging;
-  private final SmallFileReplies smallFiles;
   private volatile Consumer<InodeId> whenRemoved = inode -> {};
   private final IntFunction<TransferBuffer> buffers;
 
@@ -146,7 +145,6 @@ public final class LentMemory implements Regions {
     this.loopback = host.loopback();
     this.cached = cached;
     this.staging = new Staging(environment, fabric, Access.REMOTE_WRITE);
-    this.smallFiles = new SmallFileReplies(environment, fabric);
     this.buffers = buffers;
     this.generation = environment.random().nextLong();
     this.hugePages = new HugePageMaker(host, regions.values());
@@ -337,10 +335,6 @@ public final class LentMemory implements Regions {
   /** Closes the keys that a host has got for one transfer. */
   public void endLoan(long loan) {
     host.exposures().endLoan(loan);
-  }
-
-  public SmallFileReplies smallFiles() {
-    return smallFiles;
   }
 
   /** The listener hears of each region or backup that ends or moves away. It must not wait. */
@@ -946,7 +940,6 @@ public final class LentMemory implements Regions {
     regions.clear();
     loopback.close();
     staging.close();
-    smallFiles.close();
     host.exposures().close();
     host.pieces().close();
     slots.close();

@@ -20,11 +20,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Memory for bytes on their way: other hosts put into it what this host is to write for them, or
- * read small files from it. It does not count against the budget, but is limited to 64 MiB. A host
- * that does not use its memory within a minute loses it, or within ten seconds if others need it.
- * That memory is deregistered and not reused, because bytes may still be on their way to it. Safe
- * for use by many threads.
+ * Memory for bytes on their way: other hosts put into it what this host is to write for them. It
+ * does not count against the budget, but is limited to 64 MiB. A host that does not use its memory
+ * within a minute loses it, or within ten seconds if others need it. That memory is deregistered
+ * and not reused, because bytes may still be on their way to it. Safe for use by many threads.
  *
  * <pre>
  * from     to       when
@@ -32,7 +31,6 @@ import org.jspecify.annotations.Nullable;
  * HELD     CLAIMED  a call writes its bytes
  * CLAIMED  HELD     that call has failed, and may be repeated
  * CLAIMED  IDLE     that call has succeeded; large or surplus memory is freed instead
- * HELD     IDLE     the host has read the bytes, and releases the stage
  * HELD     FREED    its time is over, and any host takes a stage
  * </pre>
  */
@@ -63,14 +61,12 @@ public final class Staging implements AutoCloseable {
   private final Environment environment;
   private final Fabric fabric;
   private final Access access;
-  private final long commonBytes;
-  private final int mostIdle;
 
   /** In the order in which they were taken. */
   @GuardedBy("this")
   private final Map<Long, Stage> held = new LinkedHashMap<>();
 
-  /** Unused memory, in pieces of {@link #commonBytes}. */
+  /** Unused memory, in pieces of {@link #COMMON_BYTES}. */
   @GuardedBy("this")
   private final Deque<RegisteredMemory> idle = new ArrayDeque<>();
 
@@ -85,16 +81,6 @@ public final class Staging implements AutoCloseable {
   private long lastToken;
 
   Staging(Environment environment, Fabric fabric, Access access) {
-    this(environment, fabric, access, COMMON_BYTES, MOST_IDLE);
-  }
-
-  /**
-   * @param commonBytes the least size of a stage; {@code mostIdle} of that size are kept for their
-   *     next use
-   */
-  Staging(Environment environment, Fabric fabric, Access access, long commonBytes, int mostIdle) {
-    this.commonBytes = commonBytes;
-    this.mostIdle = mostIdle;
     this.environment = environment;
     this.lastToken = environment.random().nextLong(1, Long.MAX_VALUE / 2);
     this.access = access;
@@ -110,22 +96,13 @@ public final class Staging implements AutoCloseable {
     if (length <= 0 || length > MAX_BYTES) {
       throw new FsException(Errno.EINVAL, "no " + length + " bytes can be staged");
     }
-    long size = Math.max(length, commonBytes);
+    long size = Math.max(length, COMMON_BYTES);
     dropExpired(environment.nanos(), size);
     @Nullable RegisteredMemory memory = reserve(size);
     if (memory == null) {
       memory = register(size);
     }
     return hold(memory);
-  }
-
-  synchronized boolean hasIdle() {
-    return !idle.isEmpty();
-  }
-
-  /** Whether all these stages are of this object, and have room among the idle ones. */
-  synchronized boolean wouldKeep(List<Long> tokens) {
-    return idle.size() + tokens.size() <= mostIdle && held.keySet().containsAll(tokens);
   }
 
   private synchronized Stage hold(RegisteredMemory memory) {
@@ -142,7 +119,7 @@ public final class Staging implements AutoCloseable {
     if (closed) {
       throw new FsException(Errno.EIO, "the home is shutting down");
     }
-    if (size == commonBytes && !idle.isEmpty()) {
+    if (size == COMMON_BYTES && !idle.isEmpty()) {
       return idle.pop();
     }
     if (bytes + size > MOST_BYTES) {
@@ -180,17 +157,6 @@ public final class Staging implements AutoCloseable {
     return stage;
   }
 
-  /** The host with this token has read the bytes. An unknown token is no error. */
-  public void release(long token) {
-    Stage stage;
-    synchronized (this) {
-      stage = held.remove(token);
-    }
-    if (stage != null) {
-      giveBack(stage);
-    }
-  }
-
   /** To be called if the bytes were not written, so that the other host can repeat its call. */
   public synchronized void unclaim(Stage stage) {
     held.put(stage.token(), stage);
@@ -202,7 +168,7 @@ public final class Staging implements AutoCloseable {
    */
   public void giveBack(Stage stage) {
     synchronized (this) {
-      if (!closed && stage.memory().length() == commonBytes && idle.size() < mostIdle) {
+      if (!closed && stage.memory().length() == COMMON_BYTES && idle.size() < MOST_IDLE) {
         idle.push(stage.memory());
         return;
       }

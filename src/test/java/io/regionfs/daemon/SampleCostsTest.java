@@ -79,7 +79,9 @@ class SampleCostsTest {
   void aSampleCostsOneCallToItsKeeperAndLeavesNoCopy() {
     read(remote.get(0));
     List<Network.Call> calls = callsAboutFiles();
+    long transfers = cluster.network.transfers();
     IntStream.range(0, FILES).forEach(this::read);
+    assertThat(cluster.network.transfers()).isEqualTo(transfers);
     assertThat(calls).filteredOn(call -> !readsFiles(call)).isEmpty();
     assertThat(calls).hasSameSizeAs(remote);
     assertThat(reader.lent().cached().all()).hasSize(FILES - remote.size());
@@ -104,9 +106,7 @@ class SampleCostsTest {
     var reads =
         remote.stream().limit(64).map(file -> cluster.runInBackground(() -> read(file))).toList();
     cluster.pass(Duration.ofMillis(200));
-    assertThat(calls)
-        .hasSize(64)
-        .allMatch(call -> call.request().getHome().getReadFiles().getOneSided());
+    assertThat(calls).hasSize(64);
     deliver.run();
     reads.forEach(cluster::join);
   }

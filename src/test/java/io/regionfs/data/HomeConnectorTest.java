@@ -150,7 +150,7 @@ class HomeConnectorTest {
     HomeConnection later = connector(2, 2).link();
     HomeConnection second = connector(2, 2).link();
     assertThat(memory.connections()).isEqualTo(3);
-    assertThatThrownBy(() -> earlier.call(CHANGE, LONG, () -> false))
+    assertThatThrownBy(() -> earlier.call(CHANGE, LONG, () -> false, null))
         .isInstanceOf(RpcException.class);
     assertThat(received).isEmpty();
     assertThat(new HomeConnection[] {neighbour, later, second})
@@ -161,7 +161,7 @@ class HomeConnectorTest {
   void aChangeThatWasGivenUpDoesNotBeginAfterTheNextConnection() throws Exception {
     HomeConnector connector = connector(2, 1);
     HomeConnection link = connector.link();
-    FutureTask<Reply> call = new FutureTask<>(() -> link.call(CHANGE, LONG, () -> false));
+    FutureTask<Reply> call = new FutureTask<>(() -> link.call(CHANGE, LONG, () -> false, null));
     Thread caller = new Thread(call);
     caller.start();
     RpcResponder waiting = received.take();

@@ -20,7 +20,7 @@ class SmallFilesOfAHomeTest {
   private static final InodeId MISSING = new InodeId(102);
 
   @Test
-  void manyBytesAreReadOneSidedAndTheirMemoryIsReleased() throws IOException {
+  void withoutPayloadsManyBytesComeInTheReply() throws IOException {
     SeatedDevice device = new SeatedDevice(Atomics.GLOBAL);
     try (RemoteHost host = new RemoteHost(1 << 24, device);
         RemoteRegions regions = host.regions(RemoteOptions.defaults());
@@ -31,16 +31,15 @@ class SmallFilesOfAHomeTest {
           bytes.write(region, 0, RegionBytes.pattern(20_001, inode.value()));
         }
       }
-      long before = regions.traffic().oneSided().readBytes();
-      int rounds = 70; // the home stages for 64 calls at most
+      long before = regions.traffic().calls().readBytes();
+      int rounds = 2;
       for (int round = 0; round < rounds; round++) {
         Map<InodeId, byte[]> found = regions.readSmall(all, RemoteHost.HOME);
         for (InodeId inode : all) {
           assertThat(found.get(inode)).isEqualTo(RegionBytes.pattern(20_001, inode.value()));
         }
       }
-      assertThat(regions.traffic().oneSided().readBytes() - before)
-          .isEqualTo(rounds * 3L * 20_001L);
+      assertThat(regions.traffic().calls().readBytes() - before).isEqualTo(rounds * 3L * 20_001L);
     } finally {
       device.close();
     }

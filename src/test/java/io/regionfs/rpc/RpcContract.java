@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.model.Errno;
+import io.regionfs.posix.Memory;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Piece;
 import io.regionfs.proto.Ping;
@@ -125,6 +126,63 @@ public abstract class RpcContract {
       for (int i = 0; i < 100; i++) {
         Request request = request(i, randomBytes(i, i * 50));
         assertThat(client.call(request, LONG)).isEqualTo(echoOf(request));
+      }
+    }
+  }
+
+  protected boolean carriesPayloads() {
+    return true;
+  }
+
+  /** The client's id is the length, and the sequence the seed. The detail says where they are. */
+  protected static void sendBytes(Request request, RpcResponder responder) {
+    int length = (int) request.getClientId();
+    ByteString bytes = randomBytes(request.getSequence(), length);
+    long address = responder.attachPayload(length);
+    if (address == 0) {
+      responder.reply(Reply.newBuilder().setValue(bytes).build());
+    } else {
+      Memory.put(address, bytes.toByteArray(), 0, length);
+      responder.reply(Reply.newBuilder().setDetail("payload").build());
+    }
+  }
+
+  protected static Request requestOfBytes(long seed, int length) {
+    return request(seed).toBuilder().setClientId(length).build();
+  }
+
+  protected static ByteString bytesOf(Payload payload, int length) {
+    byte[] bytes = new byte[length];
+    Memory.get(payload.address(), bytes, 0, length);
+    return ByteString.copyFrom(bytes);
+  }
+
+  /** Returns whether the bytes came as a payload. */
+  protected static boolean fetch(RpcClient client, long seed, int length, int capacity)
+      throws Exception {
+    try (Payload payload = new Payload(capacity)) {
+      Reply reply = client.call(requestOfBytes(seed, length), LONG, () -> false, payload);
+      boolean beside = !reply.getDetail().isEmpty();
+      ByteString found = beside ? bytesOf(payload, length) : reply.getValue();
+      assertThat(found.equals(randomBytes(seed, length))).as("bytes of seed %d", seed).isTrue();
+      return beside;
+    }
+  }
+
+  @Test
+  void eachCallerGetsItsOwnPayloadIfItHasOfferedEnoughMemory() throws Exception {
+    int[] lengths = {1, 33, 110_000, 256 << 10, (256 << 10) + 1, 1_000_000};
+    try (RpcServer server = transport.serve(anyPort(), RpcContract::sendBytes);
+        RpcClient client = transport.client(server.address())) {
+      assertThat(fetch(client, 1, 50_000, 49_999)).isFalse();
+      List<Future<Boolean>> calls = new ArrayList<>();
+      for (int i = 0; i < 36; i++) {
+        int seed = i;
+        int length = lengths[i % lengths.length];
+        calls.add(start(() -> fetch(client, seed, length, length)));
+      }
+      for (Future<Boolean> call : calls) {
+        assertThat(call.get()).isEqualTo(carriesPayloads());
       }
     }
   }

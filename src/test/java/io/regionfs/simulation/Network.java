@@ -3,9 +3,11 @@ package io.regionfs.simulation;
 import io.regionfs.auth.NobodyListensException;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
+import io.regionfs.posix.Memory;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.ClusterMember;
+import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcHandler;
@@ -381,7 +383,8 @@ public final class Network {
       InetSocketAddress peer,
       Request request,
       Duration deadline,
-      BooleanSupplier abandoned)
+      BooleanSupplier abandoned,
+      @Nullable Payload payload)
       throws RpcException, InterruptedException {
     caller.checkAlive();
     Server server = servers.get(peer);
@@ -399,21 +402,23 @@ public final class Network {
     Call call = new Call(caller.host, server.process.host, request);
     Enum<?> kind = Triggers.kindOf(request);
     triggers.onStep(kind, false, caller.host, server.process.host);
+    Attachment attachment = new Attachment(payload);
     route(caller, server)
         .handle(
             request,
-            answer -> {
-              if (!server.isGone()) {
-                scheduler.story.record(server.process.host, caller.host, answer);
-                triggers.onStep(kind, true, caller.host, server.process.host);
-                send(
-                    server.process,
-                    caller,
-                    linkOf(peer),
-                    backOffNanos(call, answer),
-                    () -> reply.complete(answer));
-              }
-            });
+            attachment.to(
+                answer -> {
+                  if (!server.isGone()) {
+                    scheduler.story.record(server.process.host, caller.host, answer);
+                    triggers.onStep(kind, true, caller.host, server.process.host);
+                    send(
+                        server.process,
+                        caller,
+                        linkOf(peer),
+                        backOffNanos(call, answer),
+                        () -> reply.complete(answer));
+                  }
+                }));
     long end = caller.nanos() + deadline.toNanos();
     while (!caller.await(reply, SLICE)) {
       boolean reset = server.isGone() && connects(caller.host, server.process.host);
@@ -421,7 +426,49 @@ public final class Network {
         throw new RpcException(RpcException.Outcome.UNKNOWN, "no reply");
       }
     }
+    attachment.deliver();
     return reply.join();
+  }
+
+  /** The payload of one call. An interceptor that replaces the responder refuses payloads. */
+  private static final class Attachment {
+    private final @Nullable Payload target;
+    private @Nullable Payload source;
+    private byte[] sent = new byte[0];
+
+    Attachment(@Nullable Payload target) {
+      this.target = target;
+    }
+
+    RpcResponder to(RpcResponder responder) {
+      return new RpcResponder() {
+        @Override
+        public long attachPayload(int bytes) {
+          if (target == null || bytes == 0 || bytes > target.capacity()) {
+            return 0;
+          }
+          source = new Payload(bytes);
+          return source.address();
+        }
+
+        @Override
+        public void reply(Reply reply) {
+          if (source != null) {
+            sent = new byte[source.capacity()];
+            Memory.get(source.address(), sent, 0, sent.length);
+            source.close();
+            source = null;
+          }
+          responder.reply(reply);
+        }
+      };
+    }
+
+    void deliver() {
+      if (target != null) {
+        Memory.put(target.address(), sent, 0, sent.length);
+      }
+    }
   }
 
   private final class Client implements RpcClient {
@@ -438,12 +485,24 @@ public final class Network {
     @Override
     public Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
         throws RpcException, InterruptedException {
+      return call(request, deadline, abandoned, null);
+    }
+
+    @Override
+    public Reply call(
+        Request request, Duration deadline, BooleanSupplier abandoned, @Nullable Payload payload)
+        throws RpcException, InterruptedException {
       if (closed) {
         throw new RpcException(RpcException.Outcome.NOT_SENT, "closed");
       }
       int before = hangUps;
       return Network.this.call(
-          process, peer, request, deadline, () -> hangUps != before || abandoned.getAsBoolean());
+          process,
+          peer,
+          request,
+          deadline,
+          () -> hangUps != before || abandoned.getAsBoolean(),
+          payload);
     }
 
     @Override

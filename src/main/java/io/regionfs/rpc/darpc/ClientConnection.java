@@ -1,5 +1,6 @@
 package io.regionfs.rpc.darpc;
 
+import com.ibm.disni.verbs.IbvPd;
 import com.ibm.disni.verbs.IbvWC;
 import com.ibm.disni.verbs.RdmaCmId;
 import io.regionfs.auth.ClientProof;
@@ -7,11 +8,14 @@ import io.regionfs.auth.ClusterSecret;
 import io.regionfs.auth.Purpose;
 import io.regionfs.auth.cm.ChallengeRequest;
 import io.regionfs.auth.cm.PrivateData;
+import io.regionfs.proto.PayloadTarget;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcException.Outcome;
+import io.regionfs.rpc.RpcTransport;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
@@ -31,6 +35,9 @@ import org.jspecify.annotations.Nullable;
  * driver: it polls the completion queue and passes replies to the other callers. When it has its
  * own reply, another caller becomes the driver. So a single caller gets its reply without a switch
  * of threads. While there are no calls, the watcher polls with every tick.
+ *
+ * <p>The target of a payload is not used again before the reply has come or the queue pair is
+ * destroyed, also if its caller has given up. So a late WRITE reaches no other call's bytes.
  */
 final class ClientConnection extends RpcEndpoint {
   private static final Request PING =
@@ -41,12 +48,22 @@ final class ClientConnection extends RpcEndpoint {
 
   private static final byte[] NOTHING = new byte[0];
 
+  /** What a {@link PayloadTarget} adds to a request, at most. */
+  private static final int TARGET_BYTES = 32;
+
+  private final DarpcTransport transport;
   private final DarpcOptions options;
   private final ClusterSecret secret;
   private final Consumer<ClientConnection> whenLost;
   private final Consumer<IbvWC> dispatch = this::dispatch;
   private final Map<Integer, PendingCall> pending = new ConcurrentHashMap<>();
   private final LateReplies late = new LateReplies(pending, ServerConnection.MAX_UNANSWERED);
+
+  /** By ticket: the targets that the server may write. */
+  private final Map<Integer, PayloadBuffers.Buffer> offered = new ConcurrentHashMap<>();
+
+  /** Null: the server is on a read-only host. Set before the endpoint allocates its resources. */
+  private volatile @Nullable PayloadBuffers targets;
 
   /**
    * Places for calls in flight: one fewer than the peer has receive buffers, so that there is
@@ -71,13 +88,13 @@ final class ClientConnection extends RpcEndpoint {
   ClientConnection(
       EndpointGroup<ClientConnection> group,
       RdmaCmId id,
-      DarpcOptions options,
-      ClusterSecret secret,
+      DarpcTransport transport,
       Consumer<ClientConnection> whenLost)
       throws IOException {
     super(group, id, false);
-    this.options = options;
-    this.secret = secret;
+    this.transport = transport;
+    this.options = transport.options();
+    this.secret = transport.secret();
     this.whenLost = whenLost;
     permits = new Semaphore(options.depth() - 1, true);
   }
@@ -85,6 +102,12 @@ final class ClientConnection extends RpcEndpoint {
   @Override
   RpcCompletionQueue openQueue() throws IOException {
     return new RpcCompletionQueue(getIdPriv().getVerbs(), options.completions());
+  }
+
+  @Override
+  @Nullable IbvPd ownDomain() {
+    PayloadBuffers own = targets;
+    return own == null ? null : own.domain();
   }
 
   private RpcCompletionQueue queue() {
@@ -107,6 +130,7 @@ final class ClientConnection extends RpcEndpoint {
       awaitStage(Stage.ADDRESS_RESOLVED, end);
       getIdPriv().resolveRoute(millis);
       awaitStage(Stage.ROUTE_RESOLVED, end);
+      targets = toReadOnlyHost ? null : transport.targetsOn(getIdPriv().getVerbs());
       allocateResources();
       PrivateData.connect(getIdPriv(), getConnParam(), message);
       awaitStage(Stage.CONNECTED, end);
@@ -146,8 +170,10 @@ final class ClientConnection extends RpcEndpoint {
   /**
    * Waits for a place among the calls in flight and posts the request. Null if the connection was
    * lost before that, so the peer cannot have seen the request.
+   *
+   * @param payload gets memory that the server may write, if there is some
    */
-  @Nullable PendingCall send(Request request, CallWait waiting)
+  @Nullable PendingCall send(Request request, CallWait waiting, @Nullable Payload payload)
       throws RpcException, InterruptedException {
     while (!permits.tryAcquire(waiting.sliceNanos(), TimeUnit.NANOSECONDS)) {
       if (waiting.isOver()) {
@@ -158,9 +184,12 @@ final class ClientConnection extends RpcEndpoint {
     PendingCall call = null;
     try {
       used = true;
-      ProtobufMessage message = new ProtobufMessage(request);
+      PayloadBuffers.Buffer target = payload == null ? null : lendTo(payload, request);
+      ProtobufMessage message =
+          new ProtobufMessage(
+              payload == null || target == null ? request : offering(request, target, payload));
       while (!isLost()) {
-        call = tryPost(message, Thread.currentThread());
+        call = tryPost(message, Thread.currentThread(), target);
         if (call != null) {
           return call;
         }
@@ -174,7 +203,37 @@ final class ClientConnection extends RpcEndpoint {
     }
   }
 
-  private @Nullable PendingCall tryPost(ProtobufMessage message, @Nullable Thread caller) {
+  private PayloadBuffers.@Nullable Buffer lendTo(Payload payload, Request request) {
+    payload.close(); // the server of an earlier attempt may still write its memory
+    PayloadBuffers own = targets;
+    PayloadBuffers.Buffer target =
+        own != null && request.getSerializedSize() <= RpcTransport.MAX_MESSAGE_BYTES - TARGET_BYTES
+            ? own.take(payload.capacity())
+            : null;
+    if (target != null) {
+      payload.adopt(target.address, target::release);
+    }
+    return target;
+  }
+
+  private static Request offering(Request request, PayloadBuffers.Buffer target, Payload payload) {
+    PayloadTarget.Builder place =
+        PayloadTarget.newBuilder()
+            .setAddress(target.address)
+            .setKey(target.remoteKey)
+            .setLength(payload.capacity());
+    return request.toBuilder().setPayloadTarget(place).build();
+  }
+
+  private void withdraw(int ticket) {
+    PayloadBuffers.Buffer target = offered.remove(ticket);
+    if (target != null) {
+      target.release();
+    }
+  }
+
+  private @Nullable PendingCall tryPost(
+      ProtobufMessage message, @Nullable Thread caller, PayloadBuffers.@Nullable Buffer target) {
     IOException broken;
     synchronized (posting) {
       if (isLost()) {
@@ -182,11 +241,16 @@ final class ClientConnection extends RpcEndpoint {
       }
       PendingCall call = new PendingCall(++lastTicket, caller);
       pending.put(call.ticket(), call); // before posting, because the reply may come at once
+      if (target != null) {
+        target.hold();
+        offered.put(call.ticket(), target);
+      }
       try {
         if (post(message, call.ticket())) {
           return call;
         }
         pending.remove(call.ticket());
+        withdraw(call.ticket());
         return null;
       } catch (IOException e) {
         pending.remove(call.ticket());
@@ -303,6 +367,7 @@ final class ClientConnection extends RpcEndpoint {
     heard();
     Reply reply = Reply.parseFrom(ProtobufMessage.received(buffer, receivedBytes()));
     postRecv(index); // first: the call that gets this one's place needs the buffer
+    withdraw(ticket);
     PendingCall call = pending.remove(ticket);
     if (call != null) {
       call.complete(reply);
@@ -335,7 +400,7 @@ final class ClientConnection extends RpcEndpoint {
     if (unusedTicks > unusedTicksAllowed) {
       loseIf(this::onlyPings, "idle");
     } else if (silent > 0 && pending.values().stream().noneMatch(PendingCall::isPing)) {
-      tryPost(new ProtobufMessage(PING), null);
+      tryPost(new ProtobufMessage(PING), null, null);
     }
   }
 
@@ -362,6 +427,7 @@ final class ClientConnection extends RpcEndpoint {
     }
     try {
       close(); // driving stays true, because the queue is destroyed
+      offered.keySet().forEach(this::withdraw);
     } finally {
       if (getCqProvider() != null) {
         getCqProvider().close();

@@ -5,6 +5,7 @@ import io.regionfs.model.SocketName;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.LargeCalls;
+import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcException.Outcome;
@@ -57,12 +58,19 @@ final class DarpcClient implements RpcClient {
   @Override
   public Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
       throws RpcException, InterruptedException {
+    return call(request, deadline, abandoned, null);
+  }
+
+  @Override
+  public Reply call(
+      Request request, Duration deadline, BooleanSupplier abandoned, @Nullable Payload payload)
+      throws RpcException, InterruptedException {
     Duration wait = deadline.compareTo(LONGEST_DEADLINE) < 0 ? deadline : LONGEST_DEADLINE;
     long endNanos = System.nanoTime() + wait.toNanos();
     CallWait waiting = new CallWait(endNanos, abandoned);
     Request sent = transport.isReadOnly() ? request.toBuilder().setReadOnly(true).build() : request;
     if (request.getMembership().hasRenew()) {
-      return LargeCalls.call(sent, small -> call(small, waiting));
+      return LargeCalls.call(sent, small -> call(small, waiting, null));
     }
     while (!ordinaryPlaces.tryAcquire(waiting.sliceNanos(), TimeUnit.NANOSECONDS)) {
       if (waiting.isOver()) {
@@ -70,19 +78,21 @@ final class DarpcClient implements RpcClient {
       }
     }
     try {
-      return LargeCalls.call(sent, small -> call(small, waiting));
+      return LargeCalls.call(
+          sent, small -> call(small, waiting, small.hasPiece() ? null : payload));
     } finally {
       ordinaryPlaces.release();
     }
   }
 
-  private Reply call(Request request, CallWait waiting) throws RpcException, InterruptedException {
+  private Reply call(Request request, CallWait waiting, @Nullable Payload payload)
+      throws RpcException, InterruptedException {
     if (Thread.interrupted()) {
       throw new InterruptedException("interrupted before the request was sent");
     }
     while (true) {
       ClientConnection current = connected(waiting);
-      PendingCall call = current.send(request, waiting);
+      PendingCall call = current.send(request, waiting, payload);
       if (call != null) {
         return current.await(call, waiting);
       } // else the connection was lost before the request was sent: use the next one

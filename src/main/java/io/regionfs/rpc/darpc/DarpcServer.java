@@ -66,7 +66,8 @@ final class DarpcServer implements RpcServer {
 
   private ServerConnection newConnection(EndpointGroup<ServerConnection> owner, RdmaCmId id)
       throws IOException {
-    return new ServerConnection(owner, id, handler, ofReadOnlyHosts, this::releaseLater);
+    return new ServerConnection(
+        owner, id, handler, ofReadOnlyHosts, transport::sourcesIn, this::releaseLater);
   }
 
   private Listener<ServerConnection> listen(InetSocketAddress where) throws Exception {

@@ -2,6 +2,8 @@ package io.regionfs.rpc.darpc;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.ibm.disni.verbs.IbvContext;
+import com.ibm.disni.verbs.IbvPd;
 import com.ibm.disni.verbs.RdmaCmId;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.rpc.ClusterMember;
@@ -13,11 +15,13 @@ import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,6 +43,11 @@ public final class DarpcTransport implements RpcTransport {
   private final Set<DarpcClient> clients = ConcurrentHashMap.newKeySet();
   private final Set<DarpcServer> servers = ConcurrentHashMap.newKeySet();
   private final Set<ClientConnection> connections = ConcurrentHashMap.newKeySet();
+
+  /** By the descriptors of their devices. */
+  private final Map<Integer, PayloadBuffers> targets = new ConcurrentHashMap<>();
+
+  private final Map<IbvPd, PayloadBuffers> sources = new ConcurrentHashMap<>();
   private final ExecutorService workers;
   private final ScheduledExecutorService watcher;
   private final Object lock = new Object();
@@ -171,7 +180,36 @@ public final class DarpcTransport implements RpcTransport {
 
   private ClientConnection newEndpoint(EndpointGroup<ClientConnection> group, RdmaCmId id)
       throws IOException {
-    return new ClientConnection(group, id, options, secret, this::releaseLater);
+    return new ClientConnection(group, id, this, this::releaseLater);
+  }
+
+  /**
+   * Where servers on this device write payloads. Keys can be guessed, so the memory has a
+   * protection domain of its own, which no connection to a read-only host is in.
+   */
+  PayloadBuffers targetsOn(IbvContext device) throws IOException {
+    synchronized (lock) {
+      PayloadBuffers known = targets.get(device.getCmd_fd());
+      if (known == null) {
+        known = PayloadBuffers.ofTargets(device.allocPd());
+        targets.put(device.getCmd_fd(), known);
+      }
+      return known;
+    }
+  }
+
+  /** From where the servers in this domain send payloads. */
+  PayloadBuffers sourcesIn(IbvPd domain) {
+    return sources.computeIfAbsent(domain, PayloadBuffers::ofSources);
+  }
+
+  private Stream<PayloadBuffers> payloadBuffers() {
+    return Stream.concat(targets.values().stream(), sources.values().stream());
+  }
+
+  /** The memory of payloads that callers, peers or the device still use. */
+  long heldPayloadBytes() {
+    return payloadBuffers().mapToLong(PayloadBuffers::heldBytes).sum();
   }
 
   private void releaseLater(ClientConnection connection) {
@@ -210,6 +248,7 @@ public final class DarpcTransport implements RpcTransport {
       int unusedTicks = (int) Math.min(options.idle().toMillis() / tickMillis, 1 << 30);
       connections.forEach(connection -> connection.tick(TICKS_OF_SILENCE, unusedTicks));
       servers.forEach(server -> server.tick(2 * TICKS_OF_SILENCE));
+      payloadBuffers().forEach(PayloadBuffers::trim);
     } catch (RuntimeException e) {
       LOG.error("the RPC watcher failed once and goes on", e);
     }
@@ -228,6 +267,7 @@ public final class DarpcTransport implements RpcTransport {
     servers.forEach(DarpcServer::close);
     connections.forEach(connection -> connection.lose("the transport was closed"));
     awaitReleases();
+    payloadBuffers().forEach(PayloadBuffers::close);
     watcher.shutdown();
     try {
       if (group != null) {

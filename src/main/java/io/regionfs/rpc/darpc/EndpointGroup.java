@@ -3,6 +3,7 @@ package io.regionfs.rpc.darpc;
 import com.ibm.darpc.DaRPCEndpointGroup;
 import com.ibm.disni.RdmaCqProvider;
 import com.ibm.disni.RdmaEndpointFactory;
+import com.ibm.disni.verbs.IbvPd;
 import com.ibm.disni.verbs.IbvQP;
 import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaConnParam;
@@ -60,6 +61,12 @@ final class EndpointGroup<E extends RpcEndpoint>
   /** Sends the events of this listening id to our listener instead of DiSNI's endpoint. */
   void listenWith(Listener<E> listener) {
     serverEndpointMap.put(listener.getIdPriv(), listener);
+  }
+
+  @Override
+  public synchronized IbvPd createProtectionDomain(E endpoint) throws IOException {
+    IbvPd own = endpoint.ownDomain();
+    return own != null ? own : super.createProtectionDomain(endpoint);
   }
 
   @Override

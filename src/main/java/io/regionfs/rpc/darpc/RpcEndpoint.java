@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.ibm.darpc.DaRPCEndpoint;
 import com.ibm.darpc.DaRPCMessage;
 import com.ibm.disni.verbs.IbvMr;
+import com.ibm.disni.verbs.IbvPd;
 import com.ibm.disni.verbs.IbvQP;
 import com.ibm.disni.verbs.IbvWC;
 import com.ibm.disni.verbs.RdmaCmEvent;
@@ -41,6 +42,8 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
 
   private static final int SENT = IbvWC.IbvWcOpcode.IBV_WC_SEND.getOpcode();
 
+  private static final int WRITTEN = IbvWC.IbvWcOpcode.IBV_WC_RDMA_WRITE.getOpcode();
+
   /** How long the peer may take to agree to a disconnect. */
   private static final long DISCONNECT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -75,11 +78,16 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
   protected RpcEndpoint(EndpointGroup<? extends RpcEndpoint> group, RdmaCmId id, boolean serverSide)
       throws IOException {
     super(group, id, serverSide);
-    access = IbvMr.IBV_ACCESS_LOCAL_WRITE; // two-sided only: peers get no key to this memory
+    access = IbvMr.IBV_ACCESS_LOCAL_WRITE; // peers get no key to the buffers of messages
   }
 
   /** Returns the queue for the completions of this endpoint. */
   abstract RpcCompletionQueue openQueue() throws IOException;
+
+  /** Null: the endpoint is in DiSNI's protection domain, where no peer can reach any memory. */
+  @Nullable IbvPd ownDomain() {
+    return null;
+  }
 
   /** Ends everything that depends on the connection. Called once, by any thread, without locks. */
   abstract void lost(String reason);
@@ -121,6 +129,13 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
   @GuardedBy("posting")
   protected final boolean post(DaRPCMessage message, int ticket) throws IOException {
     return sends().post(message, ticket);
+  }
+
+  /** The same behind a payload, whose source the ring holds until it is sent. */
+  @GuardedBy("posting")
+  protected final boolean post(DaRPCMessage message, int ticket, SendRing.Write payload)
+      throws IOException {
+    return sends().post(message, ticket, payload);
   }
 
   private SendRing sends() throws IOException {
@@ -224,10 +239,13 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
   protected final void completed(IbvWC completion) {
     receivedBytes = completion.getByte_len();
     try {
-      if (completion.getOpcode() == SENT) {
+      int opcode = completion.getOpcode();
+      if (opcode == SENT || opcode == WRITTEN) {
         sends().completed(completion.getWr_id());
+        dispatchSend(0);
+      } else {
+        dispatchCqEvent(completion);
       }
-      dispatchCqEvent(completion);
     } catch (IOException | RuntimeException e) {
       lose("broken or malformed: " + e.getMessage());
     }
@@ -287,6 +305,10 @@ abstract class RpcEndpoint extends DaRPCEndpoint<ProtobufMessage, ProtobufMessag
         getIdPriv().destroyQP(); // DiSNI does not destroy it if its buffers could not be set up
       }
       super.close();
+      SendRing ring = sends;
+      if (ring != null) {
+        ring.free();
+      }
       EndpointMemory.free(this);
     }
   }

@@ -1,18 +1,22 @@
 package io.regionfs.rpc.darpc;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.ibm.disni.verbs.IbvPd;
 import com.ibm.disni.verbs.IbvWC;
 import com.ibm.disni.verbs.RdmaCmId;
 import io.regionfs.auth.ServerProof;
 import io.regionfs.auth.cm.PrivateData;
+import io.regionfs.proto.PayloadTarget;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcHandler;
+import io.regionfs.rpc.RpcResponder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,10 +35,45 @@ final class ServerConnection extends RpcEndpoint {
 
   private static final byte[] NOTHING = new byte[0];
 
-  private record Answer(ProtobufMessage message, int ticket) {}
+  private record Answer(ProtobufMessage message, int ticket, SendRing.@Nullable Write payload) {
+    void release() {
+      if (payload != null) {
+        payload.source().release();
+      }
+    }
+  }
+
+  private final class Responder implements RpcResponder {
+    private final int ticket;
+    private final PayloadTarget target;
+    private volatile SendRing.@Nullable Write payload;
+
+    Responder(int ticket, PayloadTarget target) {
+      this.ticket = ticket;
+      this.target = target;
+    }
+
+    @Override
+    public long attachPayload(int bytes) {
+      assert payload == null;
+      PayloadBuffers.Buffer source =
+          bytes > 0 && bytes <= target.getLength() ? sources.apply(getPd()).take(bytes) : null;
+      if (source == null) {
+        return 0;
+      }
+      payload = new SendRing.Write(source, bytes, target);
+      return source.address;
+    }
+
+    @Override
+    public void reply(Reply reply) {
+      answer(new Answer(new ProtobufMessage(reply), ticket, payload));
+    }
+  }
 
   private final RpcHandler handler;
   private final RpcHandler ofReadOnlyHosts;
+  private final Function<IbvPd, PayloadBuffers> sources;
   private final Consumer<ServerConnection> whenLost;
   private @Nullable ServerPoller poller; // set before the endpoint allocates its resources
   private volatile boolean readOnly; // set before the client may send
@@ -63,11 +102,13 @@ final class ServerConnection extends RpcEndpoint {
       RdmaCmId id,
       RpcHandler handler,
       RpcHandler ofReadOnlyHosts,
+      Function<IbvPd, PayloadBuffers> sources,
       Consumer<ServerConnection> whenLost)
       throws IOException {
     super(group, id, true);
     this.handler = handler;
     this.ofReadOnlyHosts = ofReadOnlyHosts;
+    this.sources = sources;
     this.whenLost = whenLost;
   }
 
@@ -120,16 +161,18 @@ final class ServerConnection extends RpcEndpoint {
         postRecv(index);
       }
     }
-    (readOnly ? ofReadOnlyHosts : handler).handle(request, reply -> answer(reply, ticket));
+    (readOnly ? ofReadOnlyHosts : handler)
+        .handle(request, new Responder(ticket, request.getPayloadTarget()));
   }
 
-  private void answer(Reply reply, int ticket) {
+  private void answer(Answer answer) {
     IOException broken;
     synchronized (posting) {
       if (isLost()) {
+        answer.release();
         return;
       }
-      answers.add(new Answer(new ProtobufMessage(reply), ticket));
+      answers.add(answer);
       try {
         postAnswers();
         return;
@@ -143,10 +186,13 @@ final class ServerConnection extends RpcEndpoint {
   @GuardedBy("posting")
   private void postAnswers() throws IOException {
     for (Answer next = answers.peek(); next != null; next = answers.peek()) {
-      if (!post(next.message(), next.ticket())) {
+      SendRing.Write payload = next.payload();
+      if (!(payload == null
+          ? post(next.message(), next.ticket())
+          : post(next.message(), next.ticket(), payload))) {
         return; // dispatchSend calls this method again when a send has completed
       }
-      answers.remove();
+      answers.remove().release();
       unanswered--;
       Integer withheld = withheldReceives.poll();
       if (withheld != null) {
@@ -179,6 +225,10 @@ final class ServerConnection extends RpcEndpoint {
   /** Frees the connection's resources. Blocks for up to some seconds. */
   void release() throws IOException, InterruptedException {
     lose("closed");
+    synchronized (posting) {
+      answers.forEach(Answer::release);
+      answers.clear();
+    }
     synchronized (dispatching) {
       detached = true;
     }

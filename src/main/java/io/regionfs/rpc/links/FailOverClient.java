@@ -3,6 +3,7 @@ package io.regionfs.rpc.links;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
@@ -11,6 +12,7 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Calls a peer over the link that works. A call that waits has the link checked, and ends as over a
@@ -48,11 +50,18 @@ final class FailOverClient implements RpcClient {
   @Override
   public Reply call(Request request, Duration deadline, BooleanSupplier abandoned)
       throws RpcException, InterruptedException {
+    return call(request, deadline, abandoned, null);
+  }
+
+  @Override
+  public Reply call(
+      Request request, Duration deadline, BooleanSupplier abandoned, @Nullable Payload payload)
+      throws RpcException, InterruptedException {
     PeerLinks links = transport.linksTo(peer);
     Reply reply =
         links == null
-            ? client(0, peer).call(request, deadline, abandoned)
-            : call(links, request, deadline, abandoned);
+            ? client(0, peer).call(request, deadline, abandoned, payload)
+            : call(links, request, deadline, abandoned, payload);
     if (reply.getFurtherIpsCount() > 0 && !reply.getMisdirected()) {
       transport.learn(peer, reply.getFurtherIpsList());
     }
@@ -60,13 +69,18 @@ final class FailOverClient implements RpcClient {
     return reply;
   }
 
-  private Reply call(PeerLinks links, Request request, Duration deadline, BooleanSupplier abandoned)
+  private Reply call(
+      PeerLinks links,
+      Request request,
+      Duration deadline,
+      BooleanSupplier abandoned,
+      @Nullable Payload payload)
       throws RpcException, InterruptedException {
     long start = environment.nanos();
     int link = links.link();
     try {
       return client(link, links.address(link))
-          .call(request, deadline, new Watch(links, link, abandoned));
+          .call(request, deadline, new Watch(links, link, abandoned), payload);
     } catch (RpcException e) {
       CompletableFuture<Void> check = links.check(readOnlyHost);
       if (e.outcome() != RpcException.Outcome.NOT_SENT) {
@@ -79,7 +93,7 @@ final class FailOverClient implements RpcClient {
       if (links.link() == link || left.isNegative() || abandoned.getAsBoolean()) {
         throw e;
       }
-      return call(links, request, left, abandoned);
+      return call(links, request, left, abandoned, payload);
     }
   }
 

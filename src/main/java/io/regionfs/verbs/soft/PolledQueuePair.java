@@ -9,8 +9,8 @@ public interface PolledQueuePair {
   void readWhenPolled();
 
   /**
-   * From now on a signalled SEND may complete as late as the peer's next message or the next
-   * signalled SEND, so that its acknowledgement wakes no thread. The owner must not wait for a
+   * From now on a signalled SEND or WRITE may complete as late as the peer's next message or the
+   * next signalled one, so that its acknowledgement wakes no thread. The owner must not wait for a
    * completion unless two are due.
    */
   void completeSendsLazily();

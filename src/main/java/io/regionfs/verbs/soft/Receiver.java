@@ -261,7 +261,7 @@ final class Receiver {
   private void begin(long header) {
     type = Wire.type(header);
     flags = Wire.flags(header);
-    silent = type == Wire.SEND && Wire.operand(header) == Wire.SILENT;
+    silent = (type == Wire.SEND || type == Wire.WRITE) && Wire.operand(header) == Wire.SILENT;
     length = Wire.length(header);
     immediate = Wire.immediate(header);
     if (length < 0 || length > Wire.MAX_MESSAGE_BYTES || Wire.reserved(header) != 0) {
@@ -316,7 +316,7 @@ final class Receiver {
         if ((flags & Wire.FLAG_IMMEDIATE) != 0) {
           replies.received(length, immediate, flags, true, false);
         } else {
-          replies.acknowledge();
+          replies.acknowledge(silent);
         }
       }
       default -> requester.readComplete();

@@ -34,10 +34,10 @@ final class ReplyPoster {
     this.completions = completions;
   }
 
-  void acknowledge() {
+  void acknowledge(boolean silent) {
     transmit.lock();
     try {
-      transmitter.responses.acknowledge(transmitter.nextStamp(), false);
+      transmitter.responses.acknowledge(transmitter.nextStamp(), silent);
     } finally {
       transmit.unlock();
     }

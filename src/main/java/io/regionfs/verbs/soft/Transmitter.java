@@ -407,7 +407,8 @@ final class Transmitter {
       }
       default -> {
         Wire.type(header, request.isSend() ? Wire.SEND : Wire.WRITE);
-        Wire.operand(header, request.isSend() && !isAwaited(request) ? Wire.SILENT : 0);
+        boolean mayBeSilent = request.isSend() || pair.hasLazySends();
+        Wire.operand(header, mayBeSilent && !isAwaited(request) ? Wire.SILENT : 0);
         begin(request.segments, request);
       }
     }

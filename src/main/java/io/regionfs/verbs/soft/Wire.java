@@ -56,8 +56,8 @@ final class Wire {
   static final long LAST = 1;
 
   /**
-   * The operand of a SEND for whose completion nobody waits. Its ACK may wait for the next frame
-   * instead of waking the sender. Older peers do not look at the operand.
+   * The operand of a SEND or WRITE for whose completion nobody waits. Its ACK may wait for the next
+   * frame instead of waking the sender. Older peers do not look at the operand.
    */
   static final long SILENT = 1;
 

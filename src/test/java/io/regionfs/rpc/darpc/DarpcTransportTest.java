@@ -2,12 +2,14 @@ package io.regionfs.rpc.darpc;
 
 import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import com.ibm.darpc.DaRPCMessage;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcContract;
 import io.regionfs.rpc.RpcException;
@@ -80,6 +82,48 @@ class DarpcTransportTest extends RpcContract {
   }
 
   @Test
+  void aLatePayloadReachesNoOtherCallAndItsMemoryComesBack() throws Exception {
+    BlockingQueue<Runnable> held = new LinkedBlockingQueue<>();
+    RpcHandler handler =
+        (request, responder) -> {
+          if (request.getSequence() == 1) {
+            held.add(() -> sendBytes(request, responder));
+          } else {
+            sendBytes(request, responder);
+          }
+        };
+    try (RpcServer server = transport().serve(anyPort(), handler);
+        RpcClient client = transport().client(server.address())) {
+      for (boolean answered : List.of(true, false)) {
+        try (Payload first = new Payload(1000)) {
+          assertThatThrownBy(
+                  () -> client.call(requestOfBytes(1, 1000), LONG, () -> !held.isEmpty(), first))
+              .isInstanceOf(RpcException.class);
+        }
+        try (Payload second = new Payload(1000)) {
+          var unused = client.call(requestOfBytes(2, 1000), LONG, () -> false, second);
+          if (answered) {
+            held.take().run();
+            assertThat(fetch(client, 3, 1000, 1000)).isTrue();
+          } else {
+            client.hangUp();
+          }
+          assertThat(bytesOf(second, 1000)).isEqualTo(randomBytes(2, 1000));
+        }
+      }
+      await(() -> ((DarpcTransport) transport()).heldPayloadBytes() == 0);
+    }
+  }
+
+  @Test
+  void aReadOnlyHostGetsNoKeyOfItsCaller() throws Exception {
+    try (RpcServer server = transport().serve(anyPort(), RpcContract::sendBytes);
+        RpcClient client = transport().clientOfReadOnlyHost(server.address())) {
+      assertThat(fetch(client, 1, 1000, 1000)).isFalse();
+    }
+  }
+
+  @Test
   void rawBytesSentToThePortHarmNobody() throws Exception {
     long seed = Seeds.choose();
     Random random = new Random(seed);
@@ -137,7 +181,7 @@ class DarpcTransportTest extends RpcContract {
         while (calls.size() < 13) {
           calls.add(
               Objects.requireNonNull(
-                  connection.send(request(round), waiting), "the connection is lost"));
+                  connection.send(request(round), waiting, null), "the connection is lost"));
         }
         link.stall(false);
         for (PendingCall call : calls) {

@@ -8,4 +8,9 @@ class LocalTransportTest extends RpcContract {
   protected RpcTransport createTransport() {
     return new LocalTransport();
   }
+
+  @Override
+  protected boolean carriesPayloads() {
+    return false;
+  }
 }
