@@ -121,6 +121,18 @@ def origin():
         "hits": in_loop("hits"), "misses": in_loop("misses")}
 
 
+def samples() -> None:
+    def cost(row: str, side: str, key: str) -> float:
+        return median_of(lambda r: loaded(f"samples.{row}.{side}.{r}")[key])
+
+    most = 2.0 if Path(path("samples.done")).read_text().strip() == "c1" else 1.5
+    sides = {"regionfs": "", "c": "c_"} | ({"against": "against_"} if there("samples.cache.against.1") else {})
+    for row in ("cache", "again", "sealed"):
+        figures[f"samples_{row}"] = {
+            "ratio": cost(row, "regionfs", "us") / cost(row, "c", "us"), "at_most": most,
+            **{prefix + key: cost(row, side, key) for key in ("us", "processor_us") for side, prefix in sides.items()}}
+
+
 def bucket() -> None:
     for row, files, reader, least in (
             ("large_first", "large.30", "regionfs", 1.0), ("large_second", "large.30", "second", 5),
@@ -626,6 +638,8 @@ if os.path.exists(path("persist.done")):
     persist()
 if os.path.exists(path("objects.done")):
     objects()
+if there("samples.done"):
+    samples()
 if there("arrays"):
     arrays()
 if there("mapping.scan"):

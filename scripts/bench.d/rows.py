@@ -120,6 +120,10 @@ SECTIONS = (
         for who, text in (("root", "as root"), ("user_6.8", "as a user of Linux 6.8"), ("user_5.15", "as a user of Linux 5.15"))},
         "Seconds, and the memory that each step adds on two hosts. Weights reach `/dev/shm` over one TCP connection; "
         "samples of 110 KB are there already."),
+    Section("samples", "Samples of 110 KB, as a user of Linux 6.8", {
+        "samples_cache": "a cached sample, of which every second is remote, time vs. a minimal filesystem in C",
+        "samples_again": "a cached sample that is read again, time vs. that filesystem",
+        "samples_sealed": "another host's sealed sample, time vs. that filesystem"}),
     Section("sealed", "Sealed files", {
         "sealed_8_hosts": "8 hosts read one sealed file over 400 Mbit/s, time vs. one host",
         "sealed_home_sends": "bytes that the home sends meanwhile, to the file's size",
