@@ -4,8 +4,8 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 
 /**
- * A timerfd. Unlike the time limit of a wait in Java, it can be set and cancelled without waking
- * the thread that waits for it. One thread at a time sets it, and one at a time waits.
+ * A timerfd. Unlike the time limit of a wait in Java, it can be set without waking the thread that
+ * waits for it. One thread at a time sets it, and one at a time waits.
  */
 final class KernelTimer implements AutoCloseable {
   private static final int CLOCK_MONOTONIC = 1;
@@ -33,7 +33,7 @@ final class KernelTimer implements AutoCloseable {
   /**
    * Replaces the earlier setting, even if that has expired.
    *
-   * @param nanos less than a second; 0 cancels the timer
+   * @param nanos more than 0, and less than a second
    */
   void set(long nanos) {
     Memory.putLong(memory + VALUE_NANOS, nanos);

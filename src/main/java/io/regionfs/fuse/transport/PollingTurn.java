@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>If requests are quick, the holder keeps its turn while it serves them, because waking
  *       another thread would take longer than the request.
  *   <li>If a request takes longer than {@link #PATIENCE_NANOS}, a waiting thread that watches the
- *       holder takes the turn away. That thread sleeps on a timer which the holder postpones, so
- *       shorter requests wake nobody.
+ *       holder takes the turn away. That thread sleeps on a timer which the holder postpones once
+ *       in that time, so shorter requests wake nobody. After the last request it expires in vain.
  *   <li>While requests take long on average and often meet, the holder gives up its turn before it
  *       serves a request.
  * </ul>
@@ -83,6 +83,9 @@ public final class PollingTurn implements AutoCloseable {
   /** When the timer expires; in the past if it is not set. */
   @GuardedBy("this")
   private long timerEnd = System.nanoTime();
+
+  @GuardedBy("this")
+  private long timersSet;
 
   /** Whether the holder is serving a request. */
   @GuardedBy("this")
@@ -150,14 +153,10 @@ public final class PollingTurn implements AutoCloseable {
     }
   }
 
-  /** The holder is about to sleep until there is a request, so no thread needs to watch it. */
-  synchronized void sleeps() {
-    setTimer(0);
-  }
-
   @GuardedBy("this")
   private void setTimer(long nanos) {
     timerEnd = System.nanoTime() + nanos;
+    timersSet++;
     timer.set(nanos);
   }
 
@@ -211,6 +210,11 @@ public final class PollingTurn implements AutoCloseable {
   @GuardedBy("this")
   private boolean isOverloaded() {
     return averageNanos > QUICK_NANOS ? meetings > OFTEN : parallel && meetings > NEARLY_ALWAYS;
+  }
+
+  /** How often the timer has been set. */
+  synchronized long timersSet() {
+    return timersSet;
   }
 
   /** The calling thread will receive no more requests. */

@@ -89,7 +89,6 @@ public final class SpinningChannel extends NonBlockingChannel {
         Thread.yield(); // a program that will send a request may need this CPU
         budget.onYield(now, System.nanoTime());
       } else {
-        turn.sleeps();
         awaitRequest();
         until = System.nanoTime() + SPIN_NANOS;
       }

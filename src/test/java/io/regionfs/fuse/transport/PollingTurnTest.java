@@ -48,11 +48,22 @@ public class PollingTurnTest {
   @Test
   void aHolderThatSleepsKeepsItUntilItHasARequest() throws Exception {
     turn.take();
-    turn.sleeps();
+    turn.taken(false, 0);
+    turn.take();
     start("other", this::takeAndSay);
     assertThat(events.poll(50, TimeUnit.MILLISECONDS)).isNull();
     turn.taken(false, 0);
     assertThat(next()).isEqualTo("other");
+  }
+
+  @Test
+  void theTimerIsSetOnceInAMillisecondAtMost() {
+    long start = System.nanoTime();
+    for (int i = 0; i < 10_000; i++) {
+      turn.take();
+      turn.taken(false, 7);
+    }
+    assertThat(turn.timersSet()).isBetween(1L, 1 + (System.nanoTime() - start) / 1_000_000);
   }
 
   private boolean serve(boolean waited) throws InterruptedException {
@@ -103,7 +114,6 @@ public class PollingTurnTest {
     for (int i = 0; i < 4; i++) {
       start("waits", once);
     }
-    turn.sleeps();
     assertThat(events.poll(20, TimeUnit.MILLISECONDS)).isNull();
     turn.leave();
     mayLeave.countDown();
