@@ -42,6 +42,11 @@ public interface OpenFile extends AutoCloseable {
     throw new FsException(Errno.EOPNOTSUPP, "no copies");
   }
 
+  /** Whether the file was sealed before this open. Then {@link #flush} only ends locks. */
+  default boolean isSealed() {
+    return false;
+  }
+
   /** Whether locks are held that were taken through this file. */
   default boolean hasLocks() {
     return false;

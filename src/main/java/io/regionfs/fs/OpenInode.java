@@ -17,7 +17,9 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.threads.Environment;
 import java.time.Instant;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -48,7 +50,10 @@ final class OpenInode {
 
   private final PrivilegeRemoval privileges;
   private final AccessTime accessTime;
-  private final InodePages pages;
+  private final TwinEvictor evictor;
+
+  /** Made when it is first needed, which is seldom for a sealed file. */
+  private final AtomicReference<@Nullable InodePages> pages = new AtomicReference<>();
 
   @GuardedBy("lock")
   private int opens;
@@ -88,7 +93,7 @@ final class OpenInode {
     this.id = id;
     this.lock = environment.newLock();
     this.accessTime = accessTime;
-    this.pages = new InodePages(id, evictor);
+    this.evictor = evictor;
     this.metadata = metadata;
     this.privileges = new PrivilegeRemoval(id, metadata);
     this.region = new OpenRegion(environment, id, metadata, regions, policy, lock.newCondition());
@@ -237,7 +242,7 @@ final class OpenInode {
       if (opens > 0) {
         opens--;
         writes -= write ? 1 : 0;
-        pages.writable(writes > 0);
+        onWritersChanged();
       }
       endIfLast();
     } finally {
@@ -269,7 +274,7 @@ final class OpenInode {
     try {
       opens = 0;
       writes = 0;
-      pages.writable(false);
+      onWritersChanged();
       endIfLast();
       return settle();
     } finally {
@@ -447,9 +452,9 @@ final class OpenInode {
     return joinedWriters && isSealPending() && activeWriters.get() == 1;
   }
 
-  /** As {@link Attributes#hasOrigin}. Needs no lock. */
-  boolean hasOrigin() {
-    return region.hasOrigin();
+  /** The attributes at the first open, if the file was sealed then. Needs no lock. */
+  @Nullable Attributes sealed() {
+    return region.sealed();
   }
 
   /** Whether the file is passed through to the kernel. Needs no lock. */
@@ -570,7 +575,10 @@ final class OpenInode {
 
   /** The pages that the kernel keeps for mappings. */
   InodePages pages() {
-    return pages;
+    if (pages.get() == null) {
+      pages.compareAndSet(null, new InodePages(id, evictor));
+    }
+    return Objects.requireNonNull(pages.get());
   }
 
   /** ESTALE if the inode was lost with a lease, or has ended. */
@@ -582,7 +590,14 @@ final class OpenInode {
   private void count(boolean write) {
     opens++;
     writes += write ? 1 : 0;
-    pages.writable(writes > 0);
+    onWritersChanged();
+  }
+
+  @GuardedBy("lock")
+  private void onWritersChanged() {
+    if (writes > 0 || pages.get() != null) {
+      pages().writable(writes > 0);
+    }
   }
 
   private @Nullable Region attach() {
@@ -603,7 +618,9 @@ final class OpenInode {
   private void endIfLast() {
     if (opens == 0) {
       atService.endLeased();
-      pages.forgetDigests();
+      if (pages.get() != null) {
+        pages().forgetDigests();
+      }
       boolean written = metadata.leasedNanos(id) == 0;
       if (written) {
         accessTime.changed();

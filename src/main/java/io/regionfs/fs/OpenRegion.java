@@ -139,9 +139,8 @@ final class OpenRegion {
     ended = true;
   }
 
-  boolean hasOrigin() {
-    Attributes known = sealed;
-    return known != null && known.hasOrigin();
+  @Nullable Attributes sealed() {
+    return sealed;
   }
 
   boolean isSealPending() {

@@ -109,9 +109,16 @@ final class RegionFile implements OpenFile {
   }
 
   /** The region to read from. Null while nobody has written the file, which is then empty. */
-  private @Nullable Region toRead(long offset, int length) {
-    checkRead(offset, length);
-    return regionIfWritten();
+  private static @Nullable Region toCopy(OpenFile file, long offset) {
+    if (file instanceof SealedFile sealed) {
+      OffsetChecks.checkOffset(offset);
+      return sealed.toCopy();
+    }
+    if (!(file instanceof RegionFile other)) {
+      throw new FsException(Errno.EXDEV, "a file of another kind");
+    }
+    other.checkRead(offset, 0);
+    return other.regionIfWritten();
   }
 
   private void checkRead(long offset, int length) {
@@ -155,14 +162,11 @@ final class RegionFile implements OpenFile {
   @Override
   public long copyFrom(OpenFile file, long from, long to, long length, TransferBuffer buffer) {
     requireWritable();
-    if (!(file instanceof RegionFile other)) {
-      throw new FsException(Errno.EXDEV, "a file of another kind");
-    }
     long bytes = Math.min(length, MAX_COPY_BYTES);
-    Region source = other.toRead(from, 0);
+    Region source = toCopy(file, from);
     OffsetChecks.checkWrite(to, bytes);
-    boolean overlaps = other.hold.inode() == hold.inode() && from < to + bytes && to < from + bytes;
-    if (overlaps) {
+    boolean same = file instanceof RegionFile other && other.hold.inode() == hold.inode();
+    if (same && from < to + bytes && to < from + bytes) {
       throw new FsException(Errno.EINVAL, "a copy of a range into itself");
     }
     if (source == null || bytes == 0) {

@@ -63,6 +63,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private final TwinEvictor evictor;
   private final Coherence coherence;
   private final ExportedFiles exporters;
+  private final SealedFile.Host sealedFiles;
   private final ChangePoller poller;
   private final BorrowedFiles borrowed;
   private final MappedStores stores;
@@ -109,6 +110,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.stores = new MappedStores(environment, inodes, evictor);
     evictor.onPagesGiven(this::onPagesGiven);
     this.exporters = new ExportedFiles(environment, metadata, regions, inodes);
+    this.sealedFiles = new SealedFile.Host(this::newLocks, exporters::isEnded);
     this.lifetime = options.lifetime();
     this.replicas = options.replicas();
     this.attributes = new FileAttributes(environment, metadata, regions, inodes);
@@ -307,7 +309,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     evictions.opened(inode); // first, so that the answer to a recall cannot miss it
     OpenFile file = open(inode, wanted, caller);
     try {
-      if (!OpenFlags.onlyAppend(flags)) {
+      if (!OpenFlags.onlyAppend(flags) && !file.isSealed()) {
         borrowed.onOpened(inode);
       }
       if (wanted.truncate()) {
@@ -401,7 +403,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       seals.awaitLastClose(inode);
       hold = inodes.open(inode, true);
     }
-    if (hold.inode().hasOrigin()) {
+    Attributes sealed = hold.inode().sealed();
+    if (sealed != null && sealed.hasOrigin()) {
       new OriginOpens(environment, metadata).prepare(hold);
     }
     return file(hold, flags, keepsPages, caller);
@@ -416,16 +419,22 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     return pages != null && (pages.isWritable() || !flags.write());
   }
 
-  private RegionFile file(
-      OpenInodes.Hold hold, OpenFlags flags, boolean keepsPages, Caller caller) {
+  private OpenFile file(OpenInodes.Hold hold, OpenFlags flags, boolean keepsPages, Caller caller) {
+    Attributes sealed = hold.inode().sealed();
+    // Without cached copies, small files are fetched in batches, as those that can change.
+    if (sealed != null && !flags.write() && regions.cachesSealed()) {
+      return new SealedFile(sealedFiles, hold, sealed, flags.marksRead(), keepsPages);
+    }
     if (flags.read()) {
       hold.mayBeMapped();
       borrowed.onReadable(hold.inode().id());
     }
-    FileLocks fileLocks =
-        new FileLocks(
-            environment, hold.inode().id(), metadata, regions, locks, this::refreshAtLock, lease);
+    FileLocks fileLocks = newLocks(hold.inode().id());
     return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, smallFiles, caller.pid());
+  }
+
+  private FileLocks newLocks(InodeId inode) {
+    return new FileLocks(environment, inode, metadata, regions, locks, this::refreshAtLock, lease);
   }
 
   /**
