@@ -27,9 +27,7 @@ final class PassthroughPolicy {
 
   private static final long WARNING_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
-  /**
-   * Such files of a cache are read again sooner from the page cache than they are passed through.
-   */
+  /** Such files are read again sooner from the page cache than their copies are passed through. */
   private static final long PAGE_CACHED_BYTES = 256 << 10;
 
   private final Environment environment;
@@ -118,7 +116,12 @@ final class PassthroughPolicy {
 
   /** A sealed file may have a cached replica here, whatever its home is. */
   boolean allowsSealed(Attributes file) {
-    return wanted && usable && !(file.hasOrigin() && file.size() <= PAGE_CACHED_BYTES);
+    return wanted && usable && (file.size() > PAGE_CACHED_BYTES || isHomeOf(file));
+  }
+
+  /** A file of a cache has no home, whatever its layout says. */
+  boolean isHomeOf(Attributes file) {
+    return !file.hasOrigin() && file.home().equals(self);
   }
 
   /**

@@ -678,8 +678,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public boolean isCacheable(Attributes file) {
-    boolean local = !file.hasOrigin() && file.home().equals(self);
-    return local ? file.layout().hasSeveralParts() || !passesThrough() : !changesUnderLeases(file);
+    return policy.isHomeOf(file)
+        ? file.layout().hasSeveralParts() || !passesThrough()
+        : !changesUnderLeases(file);
   }
 
   @Override
