@@ -31,6 +31,7 @@ public record MissingFeature(String name, String cost, String cure) {
 
   private static String cost(HostFeature feature) {
     return switch (feature) {
+      case NO_FLUSH -> "closing a sealed file costs one more request";
       case EXPIRE_ONLY -> "each use of a file's name costs a request";
       case DROP_ABSENT_NAMES -> "each lookup of a missing name costs a request";
       case DIRECT_MMAP -> "files that can be mapped always use the page cache";

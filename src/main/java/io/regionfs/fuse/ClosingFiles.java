@@ -10,6 +10,8 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
@@ -17,7 +19,10 @@ import java.util.function.Supplier;
  * Open files whose locks may be about to end. The locks of flock(2) and of an open file description
  * end with RELEASE, for which close(2) does not wait. It does wait for FLUSH, but that does not say
  * whether the descriptor was the last one. So a request that meets a lock soon after such a FLUSH
- * waits for the RELEASE that may follow. Safe for use by many threads.
+ * waits for the RELEASE that may follow.
+ *
+ * <p>A sealed file sends no FLUSH, so it may have been closed at any time. Safe for use by many
+ * threads.
  */
 final class ClosingFiles {
   /** If no RELEASE has come so long after a FLUSH, the file has another descriptor. */
@@ -35,9 +40,12 @@ final class ClosingFiles {
     final CountDownLatch released = new CountDownLatch(1);
 
     /** Until when a request waits for it, by {@link System#nanoTime}. */
-    volatile long deadline;
+    volatile long deadline = System.nanoTime();
 
     volatile boolean releasing;
+
+    /** Whether it has locks, and has perhaps been closed without a FLUSH. */
+    volatile BooleanSupplier unflushed = () -> false;
   }
 
   ClosingFiles(Duration grace) {
@@ -49,19 +57,32 @@ final class ClosingFiles {
     expect(inode, handle, false);
   }
 
+  /** An open file that sends no FLUSH is about to get a lock. {@link #onReleased} must follow. */
+  void onUnflushed(InodeId inode, long handle, BooleanSupplier hasLocks) {
+    update(inode, handle, closing -> closing.unflushed = hasLocks);
+  }
+
   /** The release of an open file that has locks begins. {@link #onReleased} must follow. */
   void onRelease(InodeId inode, long handle) {
     expect(inode, handle, true);
   }
 
   private void expect(InodeId inode, long handle, boolean releasing) {
+    update(
+        inode,
+        handle,
+        closing -> {
+          closing.deadline = System.nanoTime() + (releasing ? LONGEST_RELEASE : grace).toNanos();
+          closing.releasing = releasing;
+        });
+  }
+
+  private void update(InodeId inode, long handle, Consumer<Closing> change) {
     byInode.compute(
         inode,
         (key, known) -> {
           Map<Long, Closing> next = known == null ? new HashMap<>() : new HashMap<>(known);
-          Closing closing = next.computeIfAbsent(handle, absent -> new Closing());
-          closing.deadline = System.nanoTime() + (releasing ? LONGEST_RELEASE : grace).toNanos();
-          closing.releasing = releasing;
+          change.accept(next.computeIfAbsent(handle, absent -> new Closing()));
           return next;
         });
   }
@@ -122,8 +143,8 @@ final class ClosingFiles {
   private static boolean awaitRelease(Closing closing, long latest) {
     try {
       long now = System.nanoTime();
-      if (closing.released.await(
-          Math.min(closing.deadline - now, latest - now), TimeUnit.NANOSECONDS)) {
+      long end = closing.unflushed.getAsBoolean() ? latest : closing.deadline;
+      if (closing.released.await(Math.min(end - now, latest - now), TimeUnit.NANOSECONDS)) {
         return true;
       }
       long left = closing.releasing ? closing.deadline - System.nanoTime() : 0;

@@ -34,6 +34,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.posix.Capabilities;
+import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.HandleRecords;
 import io.regionfs.restart.MountRecords;
@@ -68,6 +69,7 @@ final class FileHandlers implements AutoCloseable {
   private final FailedWrites failedWrites;
   private final MountRecords records;
   private final DirectSplices splices;
+  private final ClosingFiles closing = new ClosingFiles(ClosingFiles.GRACE);
   private final HandleTable<Opened> files = new HandleTable<>();
 
   /**
@@ -194,13 +196,29 @@ final class FileHandlers implements AutoCloseable {
                 handle, opened.inode, in.number(), opened.flags, id, cached, in.thread()));
     opened.file.recordLocks(records.locks(), handle);
     out.int64(at + ReplyLayout.Open.HANDLE, handle);
-    out.int32(at + ReplyLayout.Open.FLAGS, id == PassThrough.NONE ? served(opened) : PASSED);
+    int flags = id == PassThrough.NONE ? served(opened) : PASSED;
+    out.int32(
+        at + ReplyLayout.Open.FLAGS, flags | (needsFlush(opened) ? 0 : ReplyLayout.Open.NO_FLUSH));
     out.int32(at + ReplyLayout.Open.BACKING_ID, id);
     boolean sent = out.send(at + ReplyLayout.Open.BYTES);
     if (!sent) {
       release(handle); // the kernel knows no handle, so it will not release it
     }
     return sent;
+  }
+
+  /** Closing any descriptor of a file ends the fcntl(2) locks that its process has there. */
+  private boolean needsFlush(Opened opened) {
+    return !mayLackFlush(opened.file) || closing.hasAny(opened.inode);
+  }
+
+  /** Whether the first news of this file's close may be its RELEASE. */
+  private boolean mayLackFlush(OpenFile file) {
+    return file.isSealed() && caches.features().has(HostFeature.NO_FLUSH);
+  }
+
+  ClosingFiles closing() {
+    return closing;
   }
 
   private void followSize(Opened opened, int backingId) {
@@ -249,6 +267,9 @@ final class FileHandlers implements AutoCloseable {
     reopened.forEach(
         (known, file) -> {
           file.recordLocks(records.locks(), known.handle());
+          if (mayLackFlush(file)) { // its locks are resumed later
+            closing.onUnflushed(known.inode(), known.handle(), file::hasLocks);
+          }
           failedWrites.opened(
               known.handle(), known.flags(), known.backingId() != PassThrough.NONE, known.cached());
           PageCache.Descriptor cache =
@@ -305,6 +326,9 @@ final class FileHandlers implements AutoCloseable {
     Opened opened = files.get(in.int64(Handle.HANDLE));
     if (opened.cache != null) {
       opened.cache.locking(in.thread());
+    }
+    if (mayLackFlush(opened.file)) {
+      closing.onUnflushed(opened.inode, in.int64(Handle.HANDLE), opened.file::hasLocks);
     }
     return opened.file;
   }

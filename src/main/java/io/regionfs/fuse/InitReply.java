@@ -22,6 +22,9 @@ final class InitReply {
   /** The newest protocol that this package was written against. */
   private static final int NEWEST_MINOR = 40;
 
+  /** The protocol of Linux 5.16. No flag announces {@link HostFeature#NO_FLUSH}. */
+  private static final int MINOR_WITH_NO_FLUSH = 35;
+
   /** The protocol of Linux 6.16. No flag announces {@link HostFeature#AWAITS_WRITEBACK}. */
   private static final int MINOR_THAT_AWAITS_WRITEBACK = 44;
 
@@ -152,6 +155,7 @@ final class InitReply {
     }
     features =
         features
+            .withOffer(HostFeature.NO_FLUSH, minor >= MINOR_WITH_NO_FLUSH)
             .withOffer(HostFeature.EXPIRE_ONLY, (offered & HAS_EXPIRE_ONLY) != 0)
             .withOffer(HostFeature.DIRECT_MMAP, (offered & DIRECT_IO_ALLOW_MMAP) != 0)
             .withOffer(HostFeature.PASSTHROUGH, (offered & PASSTHROUGH) != 0)

@@ -33,7 +33,7 @@ final class LockHandlers {
 
   private final FileHandlers files;
   private final Interrupts interrupts;
-  private final ClosingFiles closing = new ClosingFiles(ClosingFiles.GRACE);
+  private final ClosingFiles closing;
   private final AtomicLong started = new AtomicLong();
 
   /** Each wait holds one. */
@@ -43,6 +43,7 @@ final class LockHandlers {
 
   /** The caller closes {@code files}. */
   LockHandlers(FileHandlers files, Interrupts interrupts, FileSystem fileSystem) {
+    this.closing = files.closing();
     fileSystem.beforeLockRefusals(closing::awaitReleases);
     this.files = files;
     this.interrupts = interrupts;

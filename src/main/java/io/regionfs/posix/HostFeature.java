@@ -4,6 +4,9 @@ import java.util.Locale;
 
 /** Something that only some kernels offer, or only to privileged processes. */
 public enum HostFeature {
+  /** Closing a descriptor of some files needs no FLUSH request. */
+  NO_FLUSH(5, 16),
+
   /** A cached entry can be expired without detaching what is mounted below it. */
   EXPIRE_ONLY(6, 5),
 

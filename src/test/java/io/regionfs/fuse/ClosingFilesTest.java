@@ -42,6 +42,21 @@ class ClosingFilesTest {
   }
 
   @Test
+  void aFileWithoutFlushIsAwaitedWhileItHasLocks() {
+    ClosingFiles closing = new ClosingFiles(Duration.ofHours(1));
+    closing.onUnflushed(FILE, HOLDER, () -> false);
+    assertThat(ask(closing, ASKER, () -> {})).isEqualTo(1);
+
+    closing.onUnflushed(FILE, HOLDER, () -> true);
+    Runnable release =
+        () -> {
+          var unused = CompletableFuture.runAsync(() -> closing.onReleased(FILE, HOLDER));
+        };
+
+    assertThat(ask(closing, ASKER, release)).isEqualTo(3);
+  }
+
+  @Test
   void aReleaseThatHasBegunIsAwaitedBeyondTheGrace() {
     ClosingFiles closing = new ClosingFiles(Duration.ZERO);
     closing.onRelease(FILE, HOLDER);

@@ -58,7 +58,8 @@ class HostFeaturesTest {
   void featuresAreWithheldSinglyOrByRelease() {
     assertThat(HostFeatures.ALL.without("resend, expire-only,").missing())
         .containsExactly(EXPIRE_ONLY, RESEND);
-    assertThat(HostFeatures.ALL.without("after-5.15").missing()).contains(EXPIRE_ONLY, DIRECT_MMAP);
+    assertThat(HostFeatures.ALL.without("after-5.15").missing())
+        .contains(HostFeature.NO_FLUSH, EXPIRE_ONLY, DIRECT_MMAP);
     assertThat(HostFeatures.ALL.without("after-6.8").missing())
         .contains(PASSTHROUGH, RESEND, AWAITS_WRITEBACK)
         .doesNotContain(EXPIRE_ONLY, DIRECT_MMAP);
