@@ -240,7 +240,7 @@ public final class OriginFiles {
     byte[] bytes = new byte[range.getLength()];
     try (Region region = new SealedRegion(files, cached, file)) {
       if (range.getOpens()) {
-        region.prepare();
+        region.prepare(false);
       }
       files.withBuffer(
           buffer ->

@@ -65,9 +65,7 @@ final class SealedRegion extends ReadOnlyRegion {
   private void read(long offset, int count, TransferBuffer staging, ReadSink sink, boolean lends) {
     if (count > 0) {
       countMiss();
-      if (atKeeper != null && cached.find(file.inode()) == null) {
-        atKeeper.read(offset, count, staging);
-        sink.accept(staging.address(), count);
+      if (atKeeper != null && atKeeper.tryRead(offset, count, sink, lends)) {
         return;
       }
       files.admission().onRead(file, offset, count);
@@ -104,13 +102,11 @@ final class SealedRegion extends ReadOnlyRegion {
   }
 
   @Override
-  public void prepare() {
+  public void prepare(boolean warm) {
     CachedReplica replica = cached.find(file.inode());
     if (size() > 0 && (replica == null || !replica.isWhole())) {
       countMiss();
-      if (atKeeper != null && replica == null) {
-        atKeeper.prepare();
-      } else {
+      if (atKeeper == null || replica != null || !atKeeper.tryPrepare(warm)) {
         checkVersion();
       }
     }

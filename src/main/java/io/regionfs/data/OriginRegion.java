@@ -18,7 +18,7 @@ public final class OriginRegion extends ReadOnlyRegion {
   }
 
   @Override
-  public void prepare() {
+  public void prepare(boolean paged) {
     origins.prepare(file.inode(), Duration.ZERO);
   }
 

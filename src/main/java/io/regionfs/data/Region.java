@@ -24,8 +24,10 @@ public interface Region extends AutoCloseable {
   /**
    * Called for each open of a file of a cache. Gets its first bytes, and so fails as {@link
    * Origins} says while the program can still be given another version.
+   *
+   * @param paged whether the kernel has the file's pages, so that no read is expected
    */
-  default void prepare() {}
+  default void prepare(boolean paged) {}
 
   /** Reads up to {@code length} bytes, fewer only at the end of the file; holes are zeros. */
   void read(long offset, int length, TransferBuffer staging, ReadSink sink);

@@ -305,10 +305,15 @@ public final class RemoteRegions implements Regions {
   /**
    * Joins the chain of a small sealed file at its home, which sends the bytes to the first link.
    */
-  public SmallRead joinAndReadSmall(Attributes file, CachedAt own, long address) {
+  public SmallRead joinAndReadSmall(Attributes file, CachedAt own, Payload bytes) {
     ReadFiles.Builder ask = ReadFiles.newBuilder().addInodes(file.inode().value()).setJoin(own);
+    return smallFiles.read(file.home(), ask, bytes);
+  }
+
+  /** The same to an address. */
+  public SmallRead joinAndReadSmall(Attributes file, CachedAt own, long address) {
     try (Payload bytes = new Payload((int) file.size())) {
-      SmallRead read = smallFiles.read(file.home(), ask, bytes);
+      SmallRead read = joinAndReadSmall(file, own, bytes);
       if (read.arrived()) {
         Memory.copy(bytes.address(), address, file.size());
       }

@@ -29,6 +29,11 @@ public interface FileSystem {
    */
   int OPEN_KILLS = 1 << 30;
 
+  /**
+   * Another such flag: the kernel has the pages of this file of a cache, so the open fetches none.
+   */
+  int OPEN_PAGED = 1 << 29;
+
   /** The attributes of a name. The caller handles {@code "."} and {@code ".."}. */
   Attributes lookup(InodeId parent, Name name);
 

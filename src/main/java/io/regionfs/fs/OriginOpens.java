@@ -18,11 +18,11 @@ record OriginOpens(Environment environment, Metadata metadata) {
   private static final Duration PAUSE = Duration.ofMillis(5);
 
   /** Closes the hold if it fails. */
-  void prepare(OpenInodes.Hold hold) {
+  void prepare(OpenInodes.Hold hold, boolean paged) {
     try {
       Region region = hold.inode().regionIfWritten();
       if (region != null) {
-        region.prepare();
+        region.prepare(paged);
       }
     } catch (RuntimeException e) {
       hold.closeAfter(e);

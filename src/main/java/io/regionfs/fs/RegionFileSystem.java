@@ -307,7 +307,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   public OpenFile open(InodeId inode, int flags, Caller caller) {
     OpenFlags wanted = OpenFlags.of(flags);
     evictions.opened(inode); // first, so that the answer to a recall cannot miss it
-    OpenFile file = open(inode, wanted, caller);
+    OpenFile file = open(inode, wanted, (flags & OPEN_PAGED) != 0, caller);
     try {
       if (!OpenFlags.onlyAppend(flags) && !file.isSealed()) {
         borrowed.onOpened(inode);
@@ -395,7 +395,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @SuppressWarnings("MustBeClosed") // closed by the file
-  private OpenFile open(InodeId inode, OpenFlags flags, Caller caller) {
+  private OpenFile open(InodeId inode, OpenFlags flags, boolean paged, Caller caller) {
     boolean keepsPages = keepsPages(inode, flags);
     OpenInodes.Hold hold = inodes.open(inode, flags.write());
     if (flags.write() && hold.inode().delaysSeal()) {
@@ -405,7 +405,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
     Attributes sealed = hold.inode().sealed();
     if (sealed != null && sealed.hasOrigin()) {
-      new OriginOpens(environment, metadata).prepare(hold);
+      new OriginOpens(environment, metadata).prepare(hold, paged);
     }
     return file(hold, flags, keepsPages, caller);
   }

@@ -133,9 +133,10 @@ final class FileHandlers implements AutoCloseable {
 
   void open(Request in, Reply out) {
     boolean kills = (in.int32(Open.OPEN_FLAGS) & Open.KILL_SET_ID) != 0;
-    int open = in.int32(Open.FLAGS) & ~FileSystem.OPEN_KILLS;
+    int open = in.int32(Open.FLAGS) & ~(FileSystem.OPEN_KILLS | FileSystem.OPEN_PAGED);
     int flags = kills ? open | FileSystem.OPEN_KILLS : open;
-    OpenFile file = fileSystem.open(in.node(), flags, in.caller());
+    int paged = caches.pageCache().hasPagesOfOrigin(in.node(), flags) ? FileSystem.OPEN_PAGED : 0;
+    OpenFile file = fileSystem.open(in.node(), flags | paged, in.caller());
     boolean unused =
         sendOpened(
             in, out, ReplyLayout.Header.BYTES, opened(in.node(), file, flags, null, in.thread()));

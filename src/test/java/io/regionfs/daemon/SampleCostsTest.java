@@ -1,8 +1,15 @@
 package io.regionfs.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenDirectory;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
@@ -14,6 +21,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -22,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 class SampleCostsTest {
   private static final int FILES = 300;
   private static final int BYTES = 40_000;
+  private static final int KEEPER_READS_HELD = 128;
 
   private final SimulatedCluster cluster = new SimulatedCluster(SimulatedCluster.SEED);
   private final List<byte[]> contents = new ArrayList<>();
@@ -86,16 +95,93 @@ class SampleCostsTest {
     assertThat(calls).hasSameSizeAs(remote);
     assertThat(reader.lent().cached().all()).hasSize(FILES - remote.size());
 
-    calls.clear();
-    remote.forEach(file -> cache.open(reader, "f" + file).close());
-    assertThat(calls.get(remote.size() - 1).request().getHome().getReadFiles().getWithoutBytes())
-        .as("opens without reads stop fetching")
-        .isTrue();
-
     int changed = remote.get(0);
     contents.set(changed, TestCache.write(cache.origin.resolve("f" + changed), BYTES, -1));
     List.copyOf(keeper.lent().cached().all()).forEach(keeper.lent().cached()::evict);
     read(changed);
+  }
+
+  @Test
+  void aSealedSampleCostsOneCallToItsHomeAndLeavesACopy() {
+    ModelFiles made = new ModelFiles();
+    List<ModelFile> sealed =
+        IntStream.range(0, 10).mapToObj(i -> made.sealed(keeper, InodeId.ROOT, 110_000)).toList();
+    sealed.get(0).check(reader);
+    List<Network.Call> calls =
+        cluster.network.record(
+            SampleCostsTest::readsFiles);
+    long transfers = cluster.network.transfers();
+    try (TransferBuffer staging = reader.files().newBuffer(128 << 10)) {
+      for (ModelFile file : sealed.subList(1, 10)) {
+        try (OpenFile open = reader.files().open(file.inode, 0, ModelFile.CALLER)) {
+          open.readPages(
+              0,
+              128 << 10,
+              staging,
+              (address, count) -> assertThat(address).as("no copy").isNotEqualTo(staging.address()));
+        }
+      }
+    }
+    sealed.forEach(file -> file.check(reader));
+
+    assertThat(calls).hasSize(9);
+    assertThat(cluster.network.transfers()).isEqualTo(transfers);
+    assertThat(sealed).allMatch(file -> reader.lent().cached().findWhole(file.inode) != null);
+  }
+
+  private OpenFile openPaged(int file) {
+    InodeId inode = cache.inode(reader, "f" + file);
+    return reader.files().open(inode, FileSystem.OPEN_PAGED, ModelFile.CALLER);
+  }
+
+  private long bytesMoved() {
+    return Stream.of(keeper, reader)
+        .map(host -> host.lent().cached().counts())
+        .mapToLong(counts -> counts.peerBytes().sum() + counts.sourceBytes().sum())
+        .sum();
+  }
+
+  @Test
+  void aSampleWhosePagesTheKernelHasMovesNoBytesBetweenColdOnes() {
+    long before = bytesMoved();
+    for (int i = 0; i < 40; i += 2) {
+      read(remote.get(i));
+      openPaged(remote.get(i + 1)).close();
+    }
+    assertThat(bytesMoved() - before).isEqualTo(20L * BYTES);
+
+    try (OpenFile reclaimed = openPaged(remote.get(1))) {
+      assertThat(TestCache.read(reader, reclaimed)).isEqualTo(contents.get(remote.get(1)));
+    }
+  }
+
+  @Test
+  void afterItsEvictionSuchASampleIsNotLoadedButAChangeIsNoticed() {
+    for (NodeHost host : List.of(keeper, reader)) {
+      List.copyOf(host.lent().cached().all()).forEach(host.lent().cached()::evict);
+    }
+    long before = bytesMoved();
+    IntStream.range(0, 20).forEach(file -> openPaged(file).close());
+    assertThat(bytesMoved()).isEqualTo(before);
+
+    int changed = remote.get(0);
+    contents.set(changed, TestCache.write(cache.origin.resolve("f" + changed), BYTES, -1));
+    assertThatThrownBy(() -> openPaged(changed).close())
+        .isInstanceOfSatisfying(
+            FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOENT));
+    read(changed);
+  }
+
+  @Test
+  void manyOpenSamplesAreReadAlthoughOnlySomeAreHeld() {
+    List<OpenFile> open = remote.stream().map(file -> cache.open(reader, "f" + file)).toList();
+    for (int i = 0; i < open.size(); i++) {
+      try (OpenFile file = open.get(i)) {
+        assertThat(Arrays.mismatch(TestCache.read(reader, file), contents.get(remote.get(i))))
+            .isEqualTo(-1);
+      }
+    }
+    assertThat(open).hasSizeGreaterThan(KEEPER_READS_HELD);
   }
 
   @Test

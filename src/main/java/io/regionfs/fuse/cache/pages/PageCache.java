@@ -371,7 +371,9 @@ public final class PageCache {
       if (!reader && enabled) {
         becomeReader();
       }
-      if (cached && !state.sealed) {
+      if (cached && state.sealed) {
+        state.noteVersionIn(files.versions); // for opens that come before the close
+      } else if (cached) {
         evidence.onRead(read.length(), state.size.most());
       }
       Errno refusal =
@@ -501,6 +503,14 @@ public final class PageCache {
   public boolean isCurrent(InodeId inode) {
     CachedFile file = files.find(inode);
     return file != null && file.hasCachedReaders() && revalidation.isTrusted(file);
+  }
+
+  /**
+   * Whether this open of a cache's file would find the pages that an earlier one has read. The
+   * kernel does not say when it reclaims some.
+   */
+  public boolean hasPagesOfOrigin(InodeId inode, int flags) {
+    return !isDirect(flags) && files.versions.has(inode, PageVersions.OF_ORIGIN);
   }
 
   /** As {@link CachedFile#hasFinalPages}. */

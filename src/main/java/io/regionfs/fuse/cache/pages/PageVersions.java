@@ -14,8 +14,11 @@ import java.util.stream.IntStream;
 final class PageVersions {
   static final long NONE = 0;
 
-  /** The only version of a sealed file. All others are odd. */
+  /** The only version of a sealed file. Those of files that can change are odd. */
   private static final long SEALED = 2;
+
+  /** That of a cache's file. It outlasts all leases, because such a file cannot be lost. */
+  static final long OF_ORIGIN = 4;
 
   /** So many neighbouring inode numbers share an array. */
   private static final int GROUP = 16;
@@ -25,7 +28,7 @@ final class PageVersions {
   /** {@link #NONE} if the file is being written, or only older releases have written it. */
   static long of(Attributes file, long lossEpoch) {
     if (file.isSealed()) {
-      return SEALED;
+      return file.hasOrigin() ? OF_ORIGIN : SEALED;
     }
     long data = file.storage().dataVersion();
     return file.atHome() || data == 0 ? NONE : (data | 1) + 2 * lossEpoch;
@@ -51,9 +54,7 @@ final class PageVersions {
         inode.value() / GROUP,
         (key, group) -> {
           group.set(indexOf(inode), NONE);
-          return IntStream.range(0, GROUP).allMatch(index -> group.get(index) == NONE)
-              ? null
-              : group;
+          return isEmpty(group) ? null : group;
         });
   }
 
@@ -64,8 +65,22 @@ final class PageVersions {
     }
   }
 
+  /** All leases have ended. */
   void forgetAll() {
-    groups.clear();
+    for (Long key : groups.keySet()) {
+      groups.computeIfPresent(
+          key,
+          (unused, group) -> {
+            for (int index = 0; index < GROUP; index++) {
+              group.set(index, group.get(index) == OF_ORIGIN ? OF_ORIGIN : NONE);
+            }
+            return isEmpty(group) ? null : group;
+          });
+    }
+  }
+
+  private static boolean isEmpty(AtomicLongArray group) {
+    return IntStream.range(0, GROUP).allMatch(index -> group.get(index) == NONE);
   }
 
   private static int indexOf(InodeId inode) {

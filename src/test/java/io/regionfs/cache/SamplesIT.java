@@ -1,0 +1,61 @@
+package io.regionfs.cache;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
+import io.regionfs.testing.cluster.ClusterFixture;
+import io.regionfs.testing.cluster.SharedCluster;
+import io.regionfs.testing.cluster.Shell;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** What the small files of a data set cost an ordinary user: requests, and bytes between hosts. */
+@Tag("full")
+class SamplesIT extends SharedCluster {
+  private static final int OPENS = 80;
+
+  @Override
+  protected ClusterFixture start() throws Exception {
+    return ClusterFixture.asUser(2, "after-6.8", "--metrics-listen", "127.0.0.1:9470");
+  }
+
+  @BeforeAll
+  void makeDataSets() throws Exception {
+    Path origin = Files.createDirectory(cluster.directory.resolve("origin"));
+    Files.setPosixFilePermissions(origin, PosixFilePermissions.fromString("rwxrwxrwx"));
+    Path regionfs = Shell.TOP.resolve("scripts/regionfs");
+    assertThat(run("write", origin)).isEmpty();
+    cluster.exec(1, regionfs, "seal", cluster.mnt(1).resolve("sealed")).succeeded();
+    cluster.exec(1, regionfs, "cache", "add", origin, cluster.mnt(1).resolve("cache")).succeeded();
+  }
+
+  private String run(String test, Path here) throws Exception {
+    Path program = Shell.TOP.resolve("src/test/resources/samples.py");
+    return cluster
+        .exec(2, "/usr/bin/python3", program, test, cluster.mnt(1), here)
+        .succeeded()
+        .out();
+  }
+
+  @Test
+  void aFileWhosePagesTheKernelHasMovesNoBytes() throws Exception {
+    assertThat(run("warm", cluster.mnt(2))).isEmpty();
+  }
+
+  @Test
+  void aCloseSendsNoFlush() throws Exception {
+    boolean spared = HostFeatures.ofThisProcess().has(HostFeature.NO_FLUSH);
+    assertThat(run("flushes", cluster.mnt(2)))
+        .isEqualToIgnoringWhitespace(spared ? "0" : "" + OPENS);
+  }
+
+  @Test
+  void locksHaveEndedForEveryHostWhenTheCloseReturns() throws Exception {
+    assertThat(run("locks", cluster.mnt(2))).isEmpty();
+  }
+}
