@@ -1,5 +1,6 @@
 package io.regionfs.persist;
 
+import static io.regionfs.persist.Changes.only;
 import static java.util.stream.Collectors.toSet;
 
 import io.regionfs.archive.FileNames;
@@ -11,7 +12,6 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.NavigableMap;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 
@@ -28,8 +28,25 @@ final class Activity {
 
   private final QuietRule rule;
   final NavigableMap<String, Seen> seen = new TreeMap<>();
+
+  /** The names that the start of this run has not loaded. */
+  Set<String> leftOut = Set.of();
+
   private Instant lastLook = Instant.EPOCH;
-  private Instant lastMarker = Instant.MIN;
+  private Instant lastMarker = Instant.EPOCH;
+
+  /** The last marker that has followed other files in this run, and the marker before. */
+  private Instant saveEnd = Instant.MIN;
+
+  private Instant saveStart = Instant.EPOCH;
+
+  /** Whether the job had written a file for its last marker. EARLY: long before, so perhaps not. */
+  enum Role {
+    UNKNOWN,
+    IN_SAVE,
+    EARLY,
+    BESIDE
+  }
 
   /** What is known of one name. Only {@link Activity} changes it. */
   static final class Seen {
@@ -39,6 +56,7 @@ final class Activity {
     boolean isMarker;
     boolean isOpen;
     boolean isLog;
+    Role role = Role.UNKNOWN;
     boolean wasTruncated;
     long size;
 
@@ -96,6 +114,7 @@ final class Activity {
         one.modified = entry.file().modified();
         one.began = one.ended = Collections.min(List.of(one.modified, lastLook));
         one.isLog = entry.log();
+        lastMarker = one.isMarker && one.modified.isAfter(lastMarker) ? one.modified : lastMarker;
       }
     }
   }
@@ -112,21 +131,32 @@ final class Activity {
   void look(Collection<FileStatus> names, Instant now) {
     seen.keySet().retainAll(names.stream().map(FileStatus::name).collect(toSet()));
     Instant marker = lastMarker;
-    for (FileStatus status : names) {
-      Seen one = seen.computeIfAbsent(status.name(), name -> new Seen(name, rule));
-      one.isDirectory = status.stat().isDirectory();
-      one.isMarker &= !one.isDirectory;
-      marker = one.isMarker ? Collections.max(List.of(marker, status.stat().modified())) : marker;
+    for (FileStatus status : only(names, any -> seen(any).isMarker && !any.stat().isDirectory())) {
+      marker = Collections.max(List.of(marker, status.stat().modified()));
+    }
+    for (FileStatus status : only(names, any -> !seen(any).isMarker && !seen(any).isLog)) {
+      FileStat stat = status.stat();
+      boolean isForMarker = stat.modified().isAfter(lastMarker) && !stat.modified().isAfter(marker);
+      if (isForMarker && stat.isFile() && stat.size() >= TINY_BYTES) {
+        saveStart = lastMarker;
+        saveEnd = marker;
+      }
     }
     for (FileStatus status : names) {
-      follow(Objects.requireNonNull(seen.get(status.name())), status, marker, now);
+      follow(seen(status), status, marker, now);
     }
     lastLook = now;
     lastMarker = marker;
   }
 
+  private Seen seen(FileStatus status) {
+    return seen.computeIfAbsent(status.name(), name -> new Seen(name, rule));
+  }
+
   private void follow(Seen one, FileStatus status, Instant marker, Instant now) {
     FileStat stat = status.stat();
+    one.isDirectory = stat.isDirectory();
+    one.isMarker &= !one.isDirectory;
     if (one.isOpen && stat.changed().isBefore(one.changed) && stat.size() < one.size) {
       return; // its host is lost, so it shows the attributes from before its open
     }
@@ -138,6 +168,9 @@ final class Activity {
     if (!one.isOpen) {
       one.slowSince = now;
       one.edits = 0;
+    }
+    if (stat.modified().isAfter(marker) && one.modified.isBefore(saveEnd) && !one.isOpen) {
+      one.role = roleOf(one);
     }
     if (hasChanged && !one.modified.equals(Instant.MIN)) {
       count(one, status, marker.isAfter(lastMarker) && stat.modified().isAfter(marker), now);
@@ -156,6 +189,19 @@ final class Activity {
     boolean staysOpen = one.isOpen && !one.wasTruncated && rule.isPause(one.slowSince, now);
     one.isLog |= staysOpen && (!one.isLarge() || one.edits >= LOG_CHANGES);
     one.isLog = stat.isFile() && !one.isMarker && (one.isLog || one.rewrites >= LOG_CHANGES);
+  }
+
+  private Role roleOf(Seen one) {
+    if (!one.modified.isAfter(saveStart)) {
+      // If the marker is new too, the look may have missed a whole save of this file.
+      boolean isLikely = rule.isPause(lastLook, saveEnd) || !rule.isPause(one.modified, saveStart);
+      return saveEnd.isAfter(lastMarker) && isLikely ? one.role : Role.BESIDE;
+    }
+    Duration lead = Duration.between(one.modified, saveEnd);
+    boolean isEarly = lead.compareTo(Duration.between(saveStart, one.modified)) > 0;
+    boolean stays = one.role == Role.BESIDE && (isEarly || rule.isPause(one.modified, saveEnd));
+    Role unsure = isEarly && lead.toSeconds() > 0 ? Role.EARLY : Role.IN_SAVE;
+    return stays || (isEarly && lead.toMinutes() > 0) ? Role.BESIDE : unsure;
   }
 
   private void count(Seen one, FileStatus status, boolean followsNewMarker, Instant now) {

@@ -43,7 +43,9 @@ final class Assessor {
     if (skipped == 0 && !restore.manifest().files().isEmpty()) {
       new History(target).raise(restore.manifest(), Stability.FINAL);
     }
-    continueFrom(restore.newest().manifest().orElseThrow(), new History(target));
+    Manifest newest = restore.newest().manifest().orElseThrow();
+    newest.assessment().ifPresent(last -> activity.leftOut = last.unfinished());
+    continueFrom(newest, new History(target));
   }
 
   /** For any thread. */
@@ -70,7 +72,11 @@ final class Assessor {
   SaveRules.Verdict look(Collection<FileStatus> names, Map<String, Instant> missing, Instant now) {
     activity.look(names, now);
     Changes changes = new Changes(activity, missing.keySet(), lastSave, rule);
-    if (recent != null && changes.isOnlyFileBegunAgain(recent)) {
+    Activity.Seen only = changes.fresh.size() == 1 ? changes.fresh.get(0) : null;
+    if (recent != null
+        && only != null
+        && only.wasTruncated
+        && only.began.isAfter(recent.header().time())) {
       // The next save shows that this one was finished, although no pause has followed it.
       saves = saves.withFinished(recent.generation(), true);
       lastSave = recent.entries();

@@ -7,13 +7,16 @@ import static java.util.stream.Collectors.toSet;
 
 import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.FileNames;
+import io.regionfs.persist.Activity.Role;
 import io.regionfs.persist.Activity.Seen;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeSet;
@@ -37,27 +40,28 @@ final class Changes {
 
   final List<ArchivedFile> gone;
   final Instant savedAt;
-  private final Set<String> storedNames = new HashSet<>();
+  private final Set<String> leftOut;
+  private final Instant markedAt;
+  private final Map<String, Instant> stored = new HashMap<>();
 
   /** Its time tells a file from its successor, also after a rename or a load. */
   private final Set<Instant> storedTimes = new HashSet<>();
 
   Changes(Activity activity, Set<String> missing, List<Manifest.Entry> generation, QuietRule rule) {
     names = activity.seen;
-    generation.forEach(entry -> storedNames.add(entry.name()));
+    leftOut = activity.leftOut;
+    generation.forEach(entry -> stored.put(entry.name(), entry.file().modified()));
     var storedFiles = only(generation, entry -> !entry.file().isDirectory());
     storedFiles.forEach(entry -> storedTimes.add(entry.file().modified()));
     // A file that is rewritten all the time is the checkpoint if there is no other.
     var files = only(names.values(), one -> !one.isDirectory && (!one.isLog || one.wasTruncated));
     var removed = only(storedFiles, entry -> !entry.log() && !names.containsKey(entry.name()));
-    long most =
-        Stream.concat(
-                files.stream().map(one -> one.mostBytes),
-                removed.stream().map(entry -> entry.file().size()))
-            .reduce(rule.hasMarkers() ? TINY_BYTES : 0, Math::max);
+    long most = rule.hasMarkers() ? TINY_BYTES : 0;
+    most = files.stream().map(one -> one.mostBytes).reduce(most, Math::max);
+    most = removed.stream().map(entry -> entry.file().size()).reduce(most, Math::max);
     long least = most >= LARGE_BYTES ? LARGE_BYTES : most >= TINY_BYTES ? TINY_BYTES : 0;
     boolean hasOthers = files.stream().anyMatch(one -> one.mostBytes >= least && !one.isLog);
-    large = Set.copyOf(only(files, one -> one.mostBytes >= least && !(one.isLog && hasOthers)));
+    large = new HashSet<>(only(files, one -> one.mostBytes >= least && !(one.isLog && hasOthers)));
     for (Manifest.Entry entry : storedFiles) {
       Seen now = names.get(entry.name());
       boolean isLog = now == null ? entry.log() : now.isLog && !large.contains(now);
@@ -66,9 +70,17 @@ final class Changes {
       }
     }
     savedAt = saved.stream().map(ArchivedFile::modified).max(naturalOrder()).orElse(Instant.EPOCH);
+    var markers = saved.stream().filter(file -> rule.markers().matches(file.name()));
+    markedAt = markers.map(ArchivedFile::modified).max(naturalOrder()).orElse(Instant.MAX);
+    // The large files may have nothing to do with a small checkpoint.
+    if (large.stream().noneMatch(one -> isFresh(one) && !one.isMarker && !isBeside(one))) {
+      var marked = only(files, one -> !rule.isPause(storedAt(one), markedAt) && !isBeside(one));
+      large.addAll(only(marked, one -> one.mostBytes >= TINY_BYTES && !one.isLog));
+    }
     Predicate<Seen> isOldLoss = one -> missing.contains(one.name) && one.modified.isBefore(savedAt);
     fresh = only(files, one -> large.contains(one) && isFresh(one) && !isOldLoss.test(one));
-    Set<Instant> present = files.stream().map(one -> one.modified).collect(toSet());
+    Set<Instant> present = new HashSet<>(files.stream().map(one -> one.modified).toList());
+    only(files, this::isBeside).forEach(one -> present.add(storedAt(one)));
     gone = only(saved, file -> !present.contains(file.modified()));
   }
 
@@ -80,17 +92,19 @@ final class Changes {
     return one.isDirectory ? isNew(one.name) : !storedTimes.contains(one.modified);
   }
 
-  /** Whether the only fresh file has been truncated since this generation. */
-  boolean isOnlyFileBegunAgain(Manifest since) {
-    return fresh.size() == 1
-        && since.files().stream()
-            .anyMatch(
-                one ->
-                    one.name().equals(fresh.get(0).name) && one.file().size() > fresh.get(0).size);
+  /** Whether the job is known to write this file apart from its saves. */
+  boolean isBeside(Seen one) {
+    boolean isKnown = !isNew(one.name) || upwards(one.name).anyMatch(leftOut::contains);
+    return (isKnown && one.role == Role.BESIDE) || storedAt(one).isAfter(markedAt);
+  }
+
+  /** When the generation's file of this name was written. */
+  private Instant storedAt(Seen one) {
+    return stored.getOrDefault(one.name, Instant.MIN);
   }
 
   boolean isNew(String name) {
-    return !name.isEmpty() && !storedNames.contains(name);
+    return !name.isEmpty() && !stored.containsKey(name);
   }
 
   /** The name itself, and its directories below the top. */
@@ -118,20 +132,17 @@ final class Changes {
    * file: they are empty, or have a name that the file's directory has too.
    */
   List<Seen> begunAfter(Seen file) {
-    List<Seen> begun = new ArrayList<>();
-    for (Seen next :
-        only(names.values(), one -> one.isDirectory && isFresh(one) && one.isAfter(file))) {
-      Collection<Seen> inside = below(next.name);
-      var twins =
-          inside.stream().map(one -> file.directory + one.name.substring(next.name.length()));
-      if (!file.directory.isEmpty()
-          && next.directory.equals(FileNames.parent(file.directory))
-          && inside.stream().allMatch(one -> one.isAfter(file))
-          && (inside.isEmpty() || twins.anyMatch(names::containsKey))) {
-        begun.add(next);
-      }
-    }
-    return begun;
+    return only(names.values(), one -> one.isDirectory && isFresh(one) && isNext(one, file));
+  }
+
+  private boolean isNext(Seen next, Seen file) {
+    Collection<Seen> inside = below(next.name);
+    var twins = inside.stream().map(one -> file.directory + one.name.substring(next.name.length()));
+    return !file.directory.isEmpty()
+        && next.directory.equals(FileNames.parent(file.directory))
+        && next.isAfter(file)
+        && inside.stream().allMatch(one -> one.isAfter(file))
+        && (inside.isEmpty() || twins.anyMatch(names::containsKey));
   }
 
   /** The new names among these, with each directory that has only files from after this time. */

@@ -9,13 +9,13 @@ import static io.regionfs.persist.Stability.RECENT;
 import static java.util.Comparator.naturalOrder;
 
 import io.regionfs.archive.ArchivedFile;
+import io.regionfs.persist.Activity.Role;
 import io.regionfs.persist.Activity.Seen;
 import io.regionfs.posix.NativeText;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +32,7 @@ import java.util.function.Predicate;
  */
 record SaveRules(
     Changes changes, Map<String, Instant> missing, QuietRule rule, JobState job, Instant now) {
+  private static final Duration AT_ONCE = Duration.ofMillis(500);
   private static final Duration LONGEST_SAVE = Duration.ofMinutes(15);
 
   /**
@@ -50,8 +51,8 @@ record SaveRules(
       List<Seen> lacking) {}
 
   /**
-   * Since the last finished save, a start may have skipped one, and files were closed at these
-   * times.
+   * @param hasSkipped whether a start has skipped a save since the last finished one
+   * @param closed the times at which files were closed since the last finished save
    */
   Verdict judge(boolean hasSkipped, NavigableSet<Instant> closed) {
     var markers = only(changes.names.values(), one -> one.isMarker && !isOpen(one));
@@ -74,54 +75,60 @@ record SaveRules(
   }
 
   private Verdict byMarker(Seen marker, boolean recurs) {
-    String home = marker.directory;
+    var before = only(changes.large, one -> !one.isAfter(marker) && !one.isMarker);
+    var last = before.stream().filter(one -> isIn(one.name, marker.directory)).max(BY_TIME);
+    String home = last.orElse(marker).directory;
     List<Seen> finished = new ArrayList<>(only(changes.fresh, one -> !one.isAfter(marker)));
-    Set<String> directories = new HashSet<>(Set.of(home));
-    finished.forEach(one -> directories.add(one.directory));
-    boolean isInside = changes.large.stream().anyMatch(one -> isIn(one.name, home));
     List<Seen> late = new ArrayList<>();
     for (Seen one : only(changes.fresh, file -> file.isAfter(marker))) {
-      boolean isAmongThem = changes.isNew(one.directory) && directories.contains(one.directory);
-      if (isAmongThem && !isOpen(one) && !rule.isPause(marker.modified, one.modified)) {
-        finished.add(one); // a slower rank, or a clock that is ahead
-      } else if (!isInside || one.directory.equals(home) || !isIn(home, one.directory)) {
+      boolean isComplete = !isOpen(one) && (job.isOrderly() || rule.isPause(one.ended, now));
+      // A slower rank, a clock that is ahead, or a copy: the next save would not begin so soon.
+      boolean isTail =
+          changes.isNew(one.directory)
+              ? !isOpen(one) && !rule.isPause(marker.modified, one.modified)
+              : isComplete
+                  && changes.isNew(one.name)
+                  && one.began.isBefore(marker.modified.plus(AT_ONCE));
+      String below = changes.isNew(one.name) ? home : marker.directory;
+      boolean isAbove =
+          last.isPresent() && isIn(below, one.directory) && !below.equals(one.directory);
+      if (isTail && List.of(home, marker.directory).contains(one.directory)) {
+        finished.add(one);
+      } else if (!isAbove && !(isComplete && changes.isBeside(one))) {
         late.add(one);
       }
     }
-    late.addAll(changes.begunAfter(marker));
-    boolean isNew = changes.isFresh(marker) && isIntact(finished, late, home, recurs);
+    for (Seen file : List.of(marker, last.orElse(marker))) {
+      late.addAll(only(changes.begunAfter(file), one -> one.isAfter(marker)));
+    }
+    boolean isNew =
+        changes.isFresh(marker) && late.stream().allMatch(one -> spares(one, finished, recurs));
     finished.add(marker);
     List<Seen> save = isNew ? finished : List.of();
     if (late.isEmpty()) {
       return whole(QUIET, save);
     }
-    // Names from before the marker stay, and so do files above the checkpoint's directory.
+    // Names from before the marker stay.
     var added = new ArrayList<>(only(late, one -> one.appeared.isAfter(marker.modified)));
     added.removeIf(one -> marker.isAfter(changes.names.getOrDefault(one.directory, one)));
-    if (finished.size() > 1 && only(finished, one -> one.directory.equals(home)).size() == 1) {
-      added.removeIf(one -> one.directory.equals(home));
-    }
     String reason = shown(late.get(0), "was newer than the last marker");
     return partial(reason, late, changes.addedWith(added, marker.modified), save);
   }
 
-  /** Whether the late files have left the finished save alone. */
-  private boolean isIntact(List<Seen> finished, List<Seen> late, String home, boolean recurs) {
-    Predicate<Seen> hasOtherMarker =
+  /** Whether a file that was written after the marker has left its save alone. */
+  private boolean spares(Seen late, List<Seen> finished, boolean recurs) {
+    boolean isOther =
+        (recurs && late.role == Role.UNKNOWN)
+            || (!late.wasTruncated && !late.wasRenamed() && (recurs || late.role == Role.EARLY));
+    // A job that saves under new names, or by renames, overwrites only other files.
+    Predicate<Seen> differs =
         one ->
-            !isIn(home, one.directory)
-                && changes.below(one.directory).stream().anyMatch(any -> any.isMarker);
-    var overwritten = only(late, one -> !changes.isNew(one.name) && !hasOtherMarker.test(one));
-    Set<String> spared = new HashSet<>();
-    only(finished, one -> changes.isNew(one.name)).forEach(one -> spared.add(one.directory));
-    only(overwritten, one -> one.wasTruncated).forEach(one -> spared.remove(one.directory));
-    // A job that renames its checkpoints overwrites other files. So does one that always ends so.
-    boolean renames = finished.stream().allMatch(Seen::wasRenamed);
-    boolean areOthers =
-        overwritten.stream()
-            .allMatch(
-                one -> (renames && !one.wasRenamed()) || (recurs && one.size == one.mostBytes));
-    return overwritten.isEmpty() || !spared.isEmpty() || (areOthers && !finished.isEmpty());
+            changes.isNew(one.name)
+                ? !late.wasTruncated || !one.directory.equals(late.directory)
+                : one.wasRenamed() && !late.wasRenamed();
+    return changes.isNew(late.name)
+        || changes.isBeside(late)
+        || finished.stream().anyMatch(one -> isOther || differs.test(one));
   }
 
   private Verdict byPause() {

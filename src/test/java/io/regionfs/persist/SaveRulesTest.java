@@ -12,7 +12,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /**
  * One story for each rule. Its words are NAME for a large file, NAME. for a small one, NAME+ for
  * one that stays open, NAME/ for a directory, >NAME for a large file that is renamed into place,
- * -NAME for a removal, !NAME for a loss, and a number for so many seconds.
+ * NAME< for one that is shorter than before, NAME: for one of 100 KiB, -NAME for a removal, !NAME
+ * for a loss, and a number for so many seconds.
  */
 class SaveRulesTest {
   @ParameterizedTest
@@ -52,6 +53,39 @@ class SaveRulesTest {
           m | db >a m. pass x. >a m. db SUCCEEDED                 | a db m x
           m | >a >b m. pass x. >a >b m. >a SUCCEEDED              | a b m
           m | b a m. pass a m. b WARNED restart x. a m. b WARNED  | a b m x
+          m | a m. best 9 pass 9 x. a m. best< FAILED             | a best m x
+          m | a m. best WARNED restart 2 x. a m. best< WARNED     | a best m x
+          m | best 9 a m. pass restart 2 x. a m. best< WARNED     | a best m x
+          m | a m. 1 best 9 pass a m. 9 pass a m. 9 x. a m. 1 best< FAILED | a best m x
+          m | log a m. log WARNED restart log 2 x. a m. log WARNED | a log m x
+          m | db a m. pass db 2 pass x. a m. db FAILED            | a db m x
+          m | db 1 a m. db 9 pass restart 2 x. db WARNED            | a db m x
+          m | b a m. pass 1 b< 200 x. a m. b< FAILED              | a b m x
+          m | b a m. pass restart x. a m. b< WARNED restart y. a m. b< WARNED | a b m y
+          m | A/a A/m. 9 B/a B/m. pass 9 A/a< A/m. 9 x. B/a< B/m. 9 A/a< FAILED | A/a A/m B/a B/m x
+          # With half a save in place, whose marker no pass has stored
+          m | a b m. pass x. a b m. a< SUCCEEDED                  | a b m
+          m | a b m. pass 9 x. a b m. 9 a SUCCEEDED               | a b m
+          m | a b m. pass 9 x. a 6 b m. 9 a SUCCEEDED             | a b m
+          m | a b m. pass 1 x. a 6 b m. 1 a< SUCCEEDED            | a b m
+          m | a b m. pass 1 a 2 b m. pass x. a SUCCEEDED          | a b m
+          m | a m. pass restart 9 m. 9 x. a< SUCCEEDED            | a m
+          m | a m. pass 9 a< WARNED restart 9 x. a m. 9 a< WARNED | a m
+          m | a b m. pass a< WARNED restart x. a b m. 9 a< WARNED | a b m
+          # With a new large file after the marker
+          m | pass a m. db WARNED                                 | a db m
+          m | pass a m. b FAILED                                  | a m
+          m | pass 1/a m. pass 9 db 9 FAILED                      | 1/a db m
+          m | pass a m. 2 db WARNED restart a m. pass 2 db WARNED | a db m
+          m | pass 1/a 1/m. e/db 9 FAILED restart 2/a 2/m. 1 e/db 9 FAILED | 1/a 1/m 2/a 2/m e/db
+          m | pass a m. 2 b WARNED restart 2 b WARNED             | a m
+          # With a small checkpoint beside a large file
+          m | big a: b: m. pass x. a: SUCCEEDED                   | a b big m
+          m | big a: m. pass restart 9 x. a: FAILED               | a big m
+          m | big a: b: m. pass 9 x. a: b: m. 9 a: FAILED         | a b big m
+          m | big a: b: m. pass 9 x. a: b: m. FAILED              | a b big m x
+          m | a s: m. pass 9 x. a s: m. s: SUCCEEDED              | a m s x
+          m | big 1/a: m. pass 9 2/a: FAILED                      | 1/a big m
           # With a marker that the job never writes
           m | pass 1/a WARNED restart 2/a WARNED restart 3/a WARNED | 2/a 3/a
           m | pass 1/a 1000 2/a WARNED                            | 1/a 2/a
@@ -85,7 +119,7 @@ class SaveRulesTest {
   }
 
   private static void tell(String word, ModelRuns runs) throws IOException {
-    String name = word.replaceAll("^[-!>]|[.+/]$", "");
+    String name = word.replaceAll("^[-!>]|[.+/<:]$", "");
     if (word.equals("pass")) {
       runs.pass();
     } else if (word.equals("restart")) {
@@ -104,6 +138,10 @@ class SaveRulesTest {
       runs.directory.rename("tmp", name);
     } else if (word.endsWith("/")) {
       runs.directory.mkdir(name);
+    } else if (word.endsWith("<")) {
+      runs.directory.write(name, runs.directory.get(name).size - 1000, false);
+    } else if (word.endsWith(":")) {
+      runs.directory.write(name, 100 << 10, false);
     } else {
       runs.directory.write(name, word.endsWith(".") ? 10 : 8 << 20, word.endsWith("+"));
     }
