@@ -32,6 +32,9 @@ final class Activity {
   /** The names that the start of this run has not loaded. */
   Set<String> leftOut = Set.of();
 
+  /** The names in the generation with the last finished save. */
+  Set<String> saved = Set.of();
+
   private Instant lastLook = Instant.EPOCH;
   private Instant lastMarker = Instant.EPOCH;
 
@@ -39,14 +42,6 @@ final class Activity {
   private Instant saveEnd = Instant.MIN;
 
   private Instant saveStart = Instant.EPOCH;
-
-  /** Whether the job had written a file for its last marker. EARLY: long before, so perhaps not. */
-  enum Role {
-    UNKNOWN,
-    IN_SAVE,
-    EARLY,
-    BESIDE
-  }
 
   /** What is known of one name. Only {@link Activity} changes it. */
   static final class Seen {
@@ -56,9 +51,14 @@ final class Activity {
     boolean isMarker;
     boolean isOpen;
     boolean isLog;
-    Role role = Role.UNKNOWN;
     boolean wasTruncated;
     long size;
+
+    /** The job writes it apart from its saves. If it was early, that is only likely. */
+    boolean isBeside;
+
+    boolean wasEarly;
+    boolean wasInSave;
 
     /** A truncation does not make a large file a small one. */
     long mostBytes;
@@ -170,7 +170,7 @@ final class Activity {
       one.edits = 0;
     }
     if (stat.modified().isAfter(marker) && one.modified.isBefore(saveEnd) && !one.isOpen) {
-      one.role = roleOf(one);
+      learn(one);
     }
     if (hasChanged && !one.modified.equals(Instant.MIN)) {
       count(one, status, marker.isAfter(lastMarker) && stat.modified().isAfter(marker), now);
@@ -191,17 +191,20 @@ final class Activity {
     one.isLog = stat.isFile() && !one.isMarker && (one.isLog || one.rewrites >= LOG_CHANGES);
   }
 
-  private Role roleOf(Seen one) {
-    if (!one.modified.isAfter(saveStart)) {
+  /** The file is written again after a marker. Had the job written it for that marker? */
+  private void learn(Seen one) {
+    if (one.modified.isAfter(saveStart)) {
+      Duration lead = Duration.between(one.modified, saveEnd);
+      boolean isEarly = lead.compareTo(Duration.between(saveStart, one.modified)) > 0;
+      one.isBeside &= isEarly || rule.isPause(one.modified, saveEnd);
+      one.isBeside |= isEarly && lead.toMinutes() > 0;
+      one.wasEarly = isEarly && lead.toSeconds() > 0;
+      one.wasInSave = true;
+    } else if (one.modified.isAfter(Instant.MIN) || !saved.contains(one.name)) {
       // If the marker is new too, the look may have missed a whole save of this file.
       boolean isLikely = rule.isPause(lastLook, saveEnd) || !rule.isPause(one.modified, saveStart);
-      return saveEnd.isAfter(lastMarker) && isLikely ? one.role : Role.BESIDE;
+      one.isBeside |= !(saveEnd.isAfter(lastMarker) && isLikely);
     }
-    Duration lead = Duration.between(one.modified, saveEnd);
-    boolean isEarly = lead.compareTo(Duration.between(saveStart, one.modified)) > 0;
-    boolean stays = one.role == Role.BESIDE && (isEarly || rule.isPause(one.modified, saveEnd));
-    Role unsure = isEarly && lead.toSeconds() > 0 ? Role.EARLY : Role.IN_SAVE;
-    return stays || (isEarly && lead.toMinutes() > 0) ? Role.BESIDE : unsure;
   }
 
   private void count(Seen one, FileStatus status, boolean followsNewMarker, Instant now) {

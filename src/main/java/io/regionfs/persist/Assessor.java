@@ -62,6 +62,7 @@ final class Assessor {
     Optional<Manifest> last = history.read(saves.last(), newest);
     isLastWhole = last.filter(one -> history.stabilityOf(one).isWhole()).isPresent();
     lastSave = last.map(history::finishedPart).map(Manifest::entries).orElse(List.of());
+    activity.saved = lastSave.stream().map(Manifest.Entry::name).collect(toSet());
     boolean isRecent = history.stabilityOf(newest) == Stability.RECENT;
     recent = isRecent && skipped != newest.generation() ? newest : null;
     if (saves.last() == newest.generation()) {
@@ -107,7 +108,7 @@ final class Assessor {
       // The save may be finished. So it is given up only if it is the only one, and only once.
       fallback = saves.skips() == 0 && late.containsAll(witnessed) ? saves.last() : 0;
     }
-    Duration work = rule.hasMarkers() ? Duration.ZERO : state.span(verdict.unfinished());
+    Duration work = rule.hasMarkers() ? Duration.ZERO : verdict.span();
     Instant now = state.now();
     return new Manifest.Assessment(
         stability, verdict.reason(), now.minus(work), now, fallback, verdict.added(), next);

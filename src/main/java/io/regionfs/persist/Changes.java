@@ -7,7 +7,6 @@ import static java.util.stream.Collectors.toSet;
 
 import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.FileNames;
-import io.regionfs.persist.Activity.Role;
 import io.regionfs.persist.Activity.Seen;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -95,7 +94,7 @@ final class Changes {
   /** Whether the job is known to write this file apart from its saves. */
   boolean isBeside(Seen one) {
     boolean isKnown = !isNew(one.name) || upwards(one.name).anyMatch(leftOut::contains);
-    return (isKnown && one.role == Role.BESIDE) || storedAt(one).isAfter(markedAt);
+    return (isKnown && one.isBeside) || storedAt(one).isAfter(markedAt);
   }
 
   /** When the generation's file of this name was written. */

@@ -85,12 +85,8 @@ final class MissingFiles {
           busy.containsKey(name)
               ? "it changes whenever it is read"
               : "it cannot be read, as after the loss of its host";
-      progress.warning(
-          name,
-          why
-              + (stored.contains(name)
-                  ? ", so its last stored copy is kept"
-                  : ", so it is left out"));
+      String result = stored.contains(name) ? "its last stored copy is kept" : "it is left out";
+      progress.warning(name, why + ", so " + result);
     }
   }
 }

@@ -178,12 +178,10 @@ public final class Persister implements AutoCloseable {
         if (passes >= (goesOn ? 2 : 1) * MOST_PASSES) {
           throw e;
         }
-      } catch (GenerationWriter.OvertakenException e) {
-        if (passes >= MOST_PASSES) {
-          throw e;
-        }
       } catch (IOException e) {
-        if (!GenerationWriter.isFull(e) || !makeRoom(base) || passes >= MOST_PASSES) {
+        boolean wasOvertaken = e instanceof GenerationWriter.OvertakenException;
+        boolean mayHelp = wasOvertaken || (GenerationWriter.isFull(e) && makeRoom(base));
+        if (!mayHelp || passes >= MOST_PASSES) {
           throw e;
         }
       }

@@ -9,7 +9,6 @@ import static io.regionfs.persist.Stability.RECENT;
 import static java.util.Comparator.naturalOrder;
 
 import io.regionfs.archive.ArchivedFile;
-import io.regionfs.persist.Activity.Role;
 import io.regionfs.persist.Activity.Seen;
 import io.regionfs.posix.NativeText;
 import java.time.Duration;
@@ -48,7 +47,13 @@ record SaveRules(
       List<Seen> unfinished,
       Set<String> added,
       boolean hasNewSave,
-      List<Seen> lacking) {}
+      List<Seen> lacking) {
+    /** For how long the unfinished save was being written. */
+    Duration span() {
+      var ends = unfinished.stream().map(one -> one.ended);
+      return Duration.between(state.start(unfinished), ends.max(naturalOrder()).orElse(state.now));
+    }
+  }
 
   /**
    * @param hasSkipped whether a start has skipped a save since the last finished one
@@ -117,9 +122,8 @@ record SaveRules(
 
   /** Whether a file that was written after the marker has left its save alone. */
   private boolean spares(Seen late, List<Seen> finished, boolean recurs) {
-    boolean isOther =
-        (recurs && late.role == Role.UNKNOWN)
-            || (!late.wasTruncated && !late.wasRenamed() && (recurs || late.role == Role.EARLY));
+    boolean isOnlyEdited = !late.wasTruncated && !late.wasRenamed();
+    boolean isOther = isOnlyEdited ? recurs || late.wasEarly : recurs && !late.wasInSave;
     // A job that saves under new names, or by renames, overwrites only other files.
     Predicate<Seen> differs =
         one ->
@@ -163,10 +167,8 @@ record SaveRules(
     }
     List<Seen> late = List.copyOf(save);
     List<Seen> before = only(fresh, one -> !save.contains(one));
-    Instant after =
-        before.isEmpty()
-            ? start(late).minus(rule.time())
-            : Collections.max(before, BY_TIME).modified;
+    var ends = before.stream().map(one -> one.modified);
+    Instant after = ends.max(naturalOrder()).orElse(start(late).minus(rule.time()));
     Set<String> added = changes.addedWith(late, after);
     List<Seen> earlier = Set.copyOf(burst).containsAll(before) ? List.of() : before;
     if (cut.isEmpty()) {
@@ -267,12 +269,6 @@ record SaveRules(
 
   private Instant start(List<Seen> files) {
     return files.stream().map(one -> one.began).min(naturalOrder()).orElse(now);
-  }
-
-  /** For how long these files were being written. */
-  Duration span(List<Seen> files) {
-    return Duration.between(
-        start(files), files.stream().map(one -> one.ended).max(naturalOrder()).orElse(now));
   }
 
   private static String shown(Seen file, String how) {

@@ -72,6 +72,7 @@ class SaveRulesTest {
           m | a m. pass restart 9 m. 9 x. a< SUCCEEDED            | a m
           m | a m. pass 9 a< WARNED restart 9 x. a m. 9 a< WARNED | a m
           m | a b m. pass a< WARNED restart x. a b m. 9 a< WARNED | a b m
+          m | pass c/a c/b m. pass 9 -c 1 x. c/a c/b SUCCEEDED    | c/a c/b m
           # With a new large file after the marker
           m | pass a m. db WARNED                                 | a db m
           m | pass a m. b FAILED                                  | a m
