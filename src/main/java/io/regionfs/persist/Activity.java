@@ -170,7 +170,7 @@ final class Activity {
       one.edits = 0;
     }
     if (stat.modified().isAfter(marker) && one.modified.isBefore(saveEnd) && !one.isOpen) {
-      learn(one);
+      learn(one, stat.modified());
     }
     if (hasChanged && !one.modified.equals(Instant.MIN)) {
       count(one, status, marker.isAfter(lastMarker) && stat.modified().isAfter(marker), now);
@@ -192,7 +192,7 @@ final class Activity {
   }
 
   /** The file is written again after a marker. Had the job written it for that marker? */
-  private void learn(Seen one) {
+  private void learn(Seen one, Instant written) {
     if (one.modified.isAfter(saveStart)) {
       Duration lead = Duration.between(one.modified, saveEnd);
       boolean isEarly = lead.compareTo(Duration.between(saveStart, one.modified)) > 0;
@@ -200,9 +200,12 @@ final class Activity {
       one.isBeside |= isEarly && lead.toMinutes() > 0;
       one.wasEarly = isEarly && lead.toSeconds() > 0;
       one.wasInSave = true;
-    } else if (one.modified.isAfter(Instant.MIN) || !saved.contains(one.name)) {
+    } else if (one.modified.equals(Instant.MIN)) {
+      one.isBeside = !saved.contains(one.name);
+    } else {
       // If the marker is new too, the look may have missed a whole save of this file.
-      boolean isLikely = rule.isPause(lastLook, saveEnd) || !rule.isPause(one.modified, saveStart);
+      boolean hadTime = rule.isPause(lastLook, saveEnd) && rule.isPause(saveEnd, written);
+      boolean isLikely = hadTime || !rule.isPause(one.modified, saveStart);
       one.isBeside |= !(saveEnd.isAfter(lastMarker) && isLikely);
     }
   }

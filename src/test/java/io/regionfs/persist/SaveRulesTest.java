@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * One story for each rule. Its words are NAME for a large file, NAME. for a small one, NAME+ for
  * one that stays open, NAME/ for a directory, >NAME for a large file that is renamed into place,
  * NAME< for one that is shorter than before, NAME: for one of 100 KiB, -NAME for a removal, !NAME
- * for a loss, and a number for so many seconds.
+ * for a loss, and a number for so many seconds, which pass without a look if a tilde precedes it.
  */
 class SaveRulesTest {
   @ParameterizedTest
@@ -63,6 +63,8 @@ class SaveRulesTest {
           m | b a m. pass 1 b< 200 x. a m. b< FAILED              | a b m x
           m | b a m. pass restart x. a m. b< WARNED restart y. a m. b< WARNED | a b m y
           m | A/a A/m. 9 B/a B/m. pass 9 A/a< A/m. 9 x. B/a< B/m. 9 A/a< FAILED | A/a A/m B/a B/m x
+          m | pass ~9 a m. best WARNED restart ~9 x. a m. best< WARNED | a best m x
+          m | best 9 a m. pass ~99 x. a m. best< FAILED           | a best m x
           # With half a save in place, whose marker no pass has stored
           m | a b m. pass x. a b m. a< SUCCEEDED                  | a b m
           m | a b m. pass 9 x. a b m. 9 a SUCCEEDED               | a b m
@@ -73,12 +75,14 @@ class SaveRulesTest {
           m | a m. pass 9 a< WARNED restart 9 x. a m. 9 a< WARNED | a m
           m | a b m. pass a< WARNED restart x. a b m. 9 a< WARNED | a b m
           m | pass c/a c/b m. pass 9 -c 1 x. c/a c/b SUCCEEDED    | c/a c/b m
+          m | a b m. pass ~9 x. a ~9 b m. ~99 a< SUCCEEDED        | a b m
           # With a new large file after the marker
           m | pass a m. db WARNED                                 | a db m
           m | pass a m. b FAILED                                  | a m
           m | pass 1/a m. pass 9 db 9 FAILED                      | 1/a db m
           m | pass a m. 2 db WARNED restart a m. pass 2 db WARNED | a db m
           m | pass 1/a 1/m. e/db 9 FAILED restart 2/a 2/m. 1 e/db 9 FAILED | 1/a 1/m 2/a 2/m e/db
+          m | pass a m. 2 db WARNED restart ~9 a m. ~2 db WARNED  | a db m
           m | pass a m. 2 b WARNED restart 2 b WARNED             | a m
           # With a small checkpoint beside a large file
           m | big a: b: m. pass x. a: SUCCEEDED                   | a b big m
@@ -130,6 +134,8 @@ class SaveRulesTest {
       runs.pass();
     } else if (word.matches("\\d+")) {
       IntStream.range(0, 2 * Integer.parseInt(word)).forEach(any -> runs.look());
+    } else if (word.startsWith("~")) {
+      runs.directory.pass(1000L * Integer.parseInt(word.substring(1)));
     } else if (word.startsWith("-")) {
       runs.directory.remove(name);
     } else if (word.startsWith("!")) {
