@@ -222,9 +222,10 @@ record SaveRules(
     List<Seen> parts = new ArrayList<>();
     for (Seen one : only(changes.names.values(), this::isMissing)) {
       boolean isLarge = changes.large.contains(one);
-      boolean isBeside = isLarge || (!last.directory.isEmpty() && isIn(one.name, last.directory));
-      boolean isInPlace = isBeside && !changes.isNew(last.name) && !changes.isNew(one.name);
       boolean isLater = end.isMarker ? one.isAfter(end) : rule.isPause(end.modified, one.modified);
+      boolean isNear = isLarge || (!last.directory.isEmpty() && isIn(one.name, last.directory));
+      boolean isOld = !changes.isNew(last.name) && !changes.isNew(one.name);
+      boolean isInPlace = isNear && isOld && !(isLater && end.isMarker);
       boolean mayBeLog = one.isOpen && !isLarge && (end.isMarker || !changes.isNew(one.name));
       boolean isInBurst = !rule.isPause(one.modified, start) && !isLater && !mayBeLog;
       boolean wasThere = !missing.getOrDefault(one.name, now).isBefore(last.began);

@@ -91,6 +91,16 @@ class SaveRulesTest {
           m | big a: b: m. pass 9 x. a: b: m. FAILED              | a b big m x
           m | a s: m. pass 9 x. a s: m. s: SUCCEEDED              | a m s x
           m | big 1/a: m. pass 9 2/a: FAILED                      | 1/a big m
+          # With fewer ranks, rotation and copies
+          ''| c/a c/b 9 pass restart c/a< -c/b WARNED             | c/a
+          ''| e1 last 9 pass e2 last< -e1 WARNED                  | e2 last
+          m | c/a c/b m. pass restart -c/b c/a< m. FAILED         | c/a m
+          m | 1/a m. pass -1 2/a m. FAILED                        | 2/a m
+          m | 1/a 1/m. b/m. b/a pass 9 2/a 2/m. b/m. b/a< FAILED  | 1/a 1/m 2/a 2/m b/a b/m
+          m | 1/a 1/m. 9 2/a 2/m. pass -2 9 WARNED                | 1/a 1/m
+          m | a m. pass 9 -m x. a< SUCCEEDED                      | a m
+          m | a m. best 9 pass 9 -m x. a m. best< WARNED          | a best m x
+          m | 1/a m. pass 9 2/ 9 SUCCEEDED                        | 1/a m
           # With a marker that the job never writes
           m | pass 1/a WARNED restart 2/a WARNED restart 3/a WARNED | 2/a 3/a
           m | pass 1/a 1000 2/a WARNED                            | 1/a 2/a
@@ -102,6 +112,8 @@ class SaveRulesTest {
           m | 1/a m. pass pid. 9 2/a m. !pid pass                 | 1/a 2/a m
           m | c/rng. c/a m. pass c/rng. 60 c/a m. x. !c/rng pass  | c/a c/rng m
           m | a m. pass b. c m. !b pass                           | a m
+          m | a m. best 9 pass 9 x. a m. best 9 !best pass        | a best m x
+          m | A/a m. 9 B/a B/b m. 9 A/a m. pass 9 x. B/a 9 B/b m. !B/a pass | A/a B/a B/b m
           ''| a 9 pass b+ c !b 9 pass                             | a
           ''| a 9 pass b c !b 9 pass                              | a
           ''| a 9 pass b c !b 9 pass d 9 pass x. 9 pass           | a c d x
