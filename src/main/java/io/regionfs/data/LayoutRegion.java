@@ -338,6 +338,11 @@ public final class LayoutRegion implements Region {
   }
 
   @Override
+  public List<RegionStat> statOfEachPart() {
+    return follow(Region::statOfEachPart);
+  }
+
+  @Override
   public RegionStat finalStat() {
     return follow(
         region -> {

@@ -253,7 +253,12 @@ final class MultipartRegion implements Region {
 
   @Override
   public RegionStat stat() {
-    return Parts.sum(ofAll(Region::stat));
+    return Parts.sum(statOfEachPart());
+  }
+
+  @Override
+  public List<RegionStat> statOfEachPart() {
+    return ofAll(Region::stat);
   }
 
   @Override

@@ -230,6 +230,14 @@ public interface Region extends AutoCloseable {
   RegionStat stat();
 
   /**
+   * As {@link #stat}, for each part. The first one has the size. The file's times are the latest of
+   * these, so they miss a change whose writer was slow, or whose clock is behind.
+   */
+  default List<RegionStat> statOfEachPart() {
+    return List.of(stat());
+  }
+
+  /**
    * May call the home. Only changes that have set the times count.
    *
    * @param version of an earlier result, or empty

@@ -47,6 +47,12 @@ final class RemoteWriter {
   private static final long MTIME_GRAIN_NANOS = 1_000_000;
 
   /**
+   * A write that ends so long after the last times has to set them. Hosts with mappings look once
+   * more 10 ms after they have seen new times, and would miss it.
+   */
+  private static final long LATE_NANOS = 5_000_000;
+
+  /**
    * While a file grows by sequential writes, this host asks for memory ahead of them: as much as
    * they have written so far, up to this many bytes.
    */
@@ -172,8 +178,13 @@ final class RemoteWriter {
     }
     if (alone && end <= Slot.sizeOf(word)) {
       transfer.clear();
-      start(transfer, map, offset, end, local);
+      boolean stamped = start(transfer, map, offset, end, local);
       transfer.await();
+      if (!stamped && isLate(transfer.region())) {
+        transfer.clear();
+        stamp(transfer);
+        transfer.execute(0);
+      }
       return DONE;
     }
     transfer.clear();
@@ -240,11 +251,12 @@ final class RemoteWriter {
     if (announced) {
       transfer.writeWrittenRange(Slot.wantsCopiesWhile(offset, end));
     }
-    start(transfer, map, offset, end, local);
+    boolean unused = start(transfer, map, offset, end, local); // no other host reads meanwhile
     return true;
   }
 
-  private void start(Transfer transfer, ExposureMap map, long offset, long end, Local local)
+  /** Returns whether the batch sets the times. */
+  private boolean start(Transfer transfer, ExposureMap map, long offset, long end, Local local)
       throws TransferException, InterruptedException {
     long time = timeToWrite(transfer.region());
     transfer.store(map, offset, end, local);
@@ -253,6 +265,11 @@ final class RemoteWriter {
       transfer.region().times(time, time);
     }
     transfer.start(end - offset);
+    return time != 0;
+  }
+
+  private boolean isLate(RemoteRegionState region) {
+    return Math.abs(Slot.nanos(environment.timeOfDay()) - region.stampedNanos()) > LATE_NANOS;
   }
 
   /** The time of a change that happens now; 0 if mtime is hardly older. */

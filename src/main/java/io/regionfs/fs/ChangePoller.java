@@ -211,10 +211,10 @@ final class ChangePoller implements AutoCloseable {
       }
       Region region = hold.inode().region();
       Update last = pages.lastUpdate();
-      RegionStat now = region.stat();
+      List<RegionStat> now = region.statOfEachPart();
       boolean changed =
           last == null
-              || !now.equals(last.file())
+              || !now.equals(last.parts())
               || (polls && coherence == Coherence.NOTIFY && region.isPassedThroughAtHome());
       List<Doubt> doubts = new ArrayList<>();
       Set<Range> ranges = new LinkedHashSet<>();
@@ -239,12 +239,12 @@ final class ChangePoller implements AutoCloseable {
       for (Range write : pages.writesInProgress(ranges)) {
         doubts.add(new Doubt(write, environment.nanos()));
       }
-      if (last != null && last.file().size() != now.size()) {
-        long sameBytes = Math.min(last.file().size(), now.size());
-        pages.dropStale(List.of(new Range(sameBytes, Long.MAX_VALUE)));
+      Update next = new Update(now, version, doubts);
+      if (last != null && last.size() != next.size()) {
+        pages.dropStale(List.of(new Range(Math.min(last.size(), next.size()), Long.MAX_VALUE)));
       }
       long workNanos = dropOutdated(pages, region, ranges);
-      pages.onUpdated(new Update(now, version, doubts));
+      pages.onUpdated(next);
       return workNanos;
     }
   }

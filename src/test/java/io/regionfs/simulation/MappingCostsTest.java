@@ -12,11 +12,13 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a mapping of another host's file costs follows what has changed. */
 @SuppressWarnings("NullAway.Init") // set by each test
 class MappingCostsTest extends WorstMoments {
   private static final Duration SOON = Duration.ofMillis(500);
+  private static final Duration PAUSE = Duration.ofSeconds(3);
   private static final int STRIPE = 64 << 10;
   private static final int BYTES = 4 * STRIPE;
 
@@ -161,6 +163,63 @@ class MappingCostsTest extends WorstMoments {
     fillPage(mapping, 1);
     assertThat(mapping.tryWriteBack(file)).isTrue();
     assertThat(atHome.read(near, STRIPE, PAGE)).containsOnly(1);
+  }
+
+  @Test
+  void aWriteIsSeenAlthoughAnotherStripeHasLaterTimes() {
+    makeFile("stripe", "2x64K");
+    NodeHost writer = cluster.add(AMPLE_BYTES, "rw");
+    OpenFile near = open(home.node(), file);
+    OpenFile far = open(writer.node(), file);
+    Program elsewhere = new Program(writer.node());
+    elsewhere.write(far, STRIPE, STRIPE, 0, false);
+    MappedPages mapping = map(mapper, Program.O_RDONLY);
+    cluster.network.nanosPerByte = 4000;
+    var slowWrite =
+        cluster.inBackground(
+            () -> {
+              elsewhere.write(far, STRIPE, STRIPE, 7, false);
+              return true;
+            });
+    cluster.pass(Duration.ofMillis(50));
+    new Program(home.node()).write(near, 0, Long.BYTES, 1, false);
+    assertThat(cluster.join(slowWrite)).isTrue();
+    cluster.pass(PAUSE);
+    assertThat(mapping.load(0)).isEqualTo(1);
+    assertThat(mapping.load(STRIPE)).isEqualTo(7);
+  }
+
+  /** Of two writes within a millisecond, only the first one carries times. */
+  @ParameterizedTest
+  @ValueSource(strings = {"1", "2"})
+  void aWriteIsSeenThatArrivesLongAfterItsPredecessor(String replicas) {
+    makeFile("replicas", replicas);
+    NodeHost writer = cluster.add(AMPLE_BYTES, "rw");
+    OpenFile far = open(writer.node(), file);
+    Program elsewhere = new Program(writer.node());
+    MappedPages mapping = map(mapper, Program.O_RDONLY);
+    for (long round = 1; round <= 20; round++) {
+      elsewhere.write(far, 0, Long.BYTES, round, false);
+      Runnable heal = cluster.network.slowDown(writer.name, home.name);
+      elsewhere.write(far, STRIPE, Long.BYTES, round, false);
+      heal.run();
+      cluster.pass(SOON);
+      assertThat(mapping.load(STRIPE)).isEqualTo(round);
+    }
+  }
+
+  /** A truncation by name opens the file for writing, but the kernel keeps its pages. */
+  @Test
+  void pagesWithoutTwinsFollowWhileTheNodeHasTheFileOpenForWriting() {
+    makeFile("replicas", "1");
+    OpenFile near = open(home.node(), file);
+    MappedPages mapping = map(mapper, Program.O_RDONLY);
+    try (OpenFile unused = open(mapper.node(), file)) {
+      new Program(home.node()).write(near, STRIPE, Long.BYTES, 1, false);
+      cluster.pass(SOON);
+    }
+    cluster.pass(SOON);
+    assertThat(sum(mapping)).isEqualTo(1);
   }
 
   @Test

@@ -176,6 +176,11 @@ public final class Network {
     return () -> slowHosts.remove(host);
   }
 
+  /** The same for one direction between two hosts. */
+  Runnable slowDown(String from, String to) {
+    return slowDown(from + ">" + to);
+  }
+
   /**
    * Each request and reply of the host is late, and overtaken by others. Returns what ends that.
    */
@@ -297,7 +302,11 @@ public final class Network {
   }
 
   long delayNanos(String from, String to) {
-    boolean slow = slowHosts.contains(from) || slowHosts.contains(to);
+    boolean slow = 
+        !slowHosts.isEmpty()
+            && (slowHosts.contains(from)
+                || slowHosts.contains(to)
+                || slowHosts.contains(from + ">" + to));
     return scheduler.someNanos(FASTEST, Duration.ofMillis(slow ? 900 : 1));
   }
 

@@ -123,7 +123,9 @@ public final class InodePages {
       synchronized (this) {
         writable = now;
         forgetDigests();
-        if (!now) {
+        if (now) { // the kernel keeps its pages if it has not opened the file, as for truncate(2)
+          givenWithoutTwinsAt.accumulateAndGet(givenAt.get(), Math::max);
+        } else {
           forget(0, Long.MAX_VALUE, Long.MAX_VALUE);
           unreported.set(null);
         }
@@ -470,7 +472,11 @@ public final class InodePages {
    * @param version see {@link Region#changesSince}
    * @param doubts the oldest first
    */
-  public record Update(RegionStat file, List<Long> version, List<Doubt> doubts) {}
+  public record Update(List<RegionStat> parts, List<Long> version, List<Doubt> doubts) {
+    public long size() {
+      return parts.get(0).size();
+    }
+  }
 
   /**
    * A changed range, which is compared once more a little later. A one-sided write just after the
