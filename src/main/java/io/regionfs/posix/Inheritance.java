@@ -52,6 +52,15 @@ public record Inheritance(
     return Stream.of(text.split(separator, -1)).filter(word -> !word.isEmpty());
   }
 
+  /** Where execvp(3) looks for a program. */
+  public String searchPath() {
+    return environment.stream()
+        .filter(variable -> variable.startsWith("PATH="))
+        .map(variable -> NativeText.shown(variable.substring("PATH=".length())))
+        .findFirst()
+        .orElse("/bin:/usr/bin");
+  }
+
   public Inheritance with(Map<String, String> variables) {
     List<String> all = new ArrayList<>(environment);
     variables.forEach(

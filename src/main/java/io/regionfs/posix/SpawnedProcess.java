@@ -78,7 +78,7 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
       throws IOException {
     List<String> words =
         new ArrayList<>(List.of("prlimit", "--nofile=" + inherited.openFiles() + ":", "--"));
-    command.forEach(word -> words.add(NativeText.of(word)));
+    words.addAll(NativeText.ofLastArguments(command));
     Set<Integer> closed = othersThan(inherited.descriptors());
     long[] arguments = strings(words);
     long[] environment = strings(inherited.environment());

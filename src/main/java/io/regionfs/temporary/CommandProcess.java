@@ -37,6 +37,7 @@ public final class CommandProcess {
   private final Reporter reporter;
   private final JobEnd jobEnd;
   private final Duration grace;
+  private final Inheritance inherited;
   private final AtomicInteger ctrlCs = new AtomicInteger();
   private volatile @Nullable SpawnedProcess running;
   private boolean wasSignalled;
@@ -47,7 +48,8 @@ public final class CommandProcess {
    *
    * @param grace the command's time between a SIGTERM of this process and its SIGKILL
    */
-  public CommandProcess(Reporter reporter, JobEnd jobEnd, Duration grace) {
+  public CommandProcess(Reporter reporter, JobEnd jobEnd, Duration grace, Inheritance inherited) {
+    this.inherited = inherited;
     this.jobEnd = jobEnd;
     this.grace = grace;
     this.reporter = reporter;
@@ -96,7 +98,7 @@ public final class CommandProcess {
           new AgentCall.Watchdog(
               shell.pid(), Processes.startOf(shell.pid()), jobEnd.mountTime().toMillis());
       var unused = agents.each("starting the command", hosts, AgentCall.OUTLAST, host -> known);
-      SpawnedProcess process = tree.start(command, Inheritance.ofLauncher().with(variables));
+      SpawnedProcess process = tree.start(command, inherited.with(variables));
       running = process;
       try {
         do {

@@ -1,6 +1,7 @@
 package io.regionfs.temporary;
 
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.posix.NativeText;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -31,7 +32,8 @@ public record MissingCommand(int exitCode, String reason) {
     if (places.stream()
         .anyMatch(
             place ->
-                mayAppear(place.toAbsolutePath(), mountPoint)
+                NativeText.hasReplacedBytes(place.toAbsolutePath().toString())
+                    || mayAppear(place.toAbsolutePath(), mountPoint)
                     || (Files.isRegularFile(place) && Files.isExecutable(place)))) {
       return Optional.empty();
     }

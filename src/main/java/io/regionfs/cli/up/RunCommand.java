@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.model.UserInput;
+import io.regionfs.posix.Inheritance;
 import io.regionfs.posix.Processes;
 import io.regionfs.temporary.Agents;
 import io.regionfs.temporary.ClusterRequest;
@@ -156,17 +157,16 @@ public final class RunCommand implements Callable<Integer> {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
     }
     Reporter reporter = Reporters.of(command);
+    Inheritance inherited = Inheritance.ofLauncher();
     Optional<MissingCommand> missing =
         MissingCommand.of(
-            words.get(0),
-            System.getenv().getOrDefault("PATH", "/bin:/usr/bin"),
-            Path.of(hosts.request().mountPoint()));
+            words.get(0), inherited.searchPath(), Path.of(hosts.request().mountPoint()));
     if (missing.isPresent()) {
       reporter.say(missing.get().reason());
       return missing.get().exitCode();
     }
     JobEnd jobEnd = new JobEnd(persisted::hurry);
-    CommandProcess process = new CommandProcess(reporter, jobEnd, graceTime);
+    CommandProcess process = new CommandProcess(reporter, jobEnd, graceTime, inherited);
     boolean mountsHere =
         !persisted.isEmpty() || (!noLocalMount && !words.get(0).matches("(.*/)?(ssh|srun)"));
     return Interruptible.run(
