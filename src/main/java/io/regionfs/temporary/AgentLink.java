@@ -37,7 +37,7 @@ final class AgentLink {
   /** Lines of ssh and Java that never give a reason. */
   private static final Pattern NOISE =
       Pattern.compile(
-          "|Warning: Permanently added.*|(NOTE: )?Picked up \\w+: .*|at \\S+\\(.*\\)|\\.\\.\\. \\d+ more|#");
+          "|Warning: Permanently added.*|(NOTE: )?Picked up \\w+: .*|at \\S+\\(.*\\)|\\.\\.\\. \\d+ more|#|ERROR: ld\\.so: .*");
 
   private interface Output {
     void to(OutputStream out) throws IOException;

@@ -6,7 +6,7 @@ work=$base/regionfs-up-$(id -u)-$name
 [ ! -L "$work" ] && [ -O "$work" ] && pid=$(cat -- "$work/node/lock" 2>/dev/null) && [ -O "/proc/$pid" ] || exit 254
 launcher=$(tr '\0' '\n' <"/proc/$pid/cmdline" | sed -n 's/^-Dregionfs\.launcher=//p')
 [ -x "$launcher" ] || exit 254
-unset REGIONFS_SECRET_FILE REGIONFS_ENCRYPT
+unset REGIONFS_SECRET_FILE REGIONFS_ENCRYPT TMOUT
 export REGIONFS_DRAIN_FILES_ONLY=1 # the caller moves the metadata replica: this host may have no ssh to the others
 [ -z "$columns" ] || export COLUMNS="$columns"
 export REGIONFS_CALLED="$called"

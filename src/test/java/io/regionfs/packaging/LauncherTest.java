@@ -179,6 +179,40 @@ class LauncherTest {
   }
 
   @Test
+  void onlyPropertiesStayOfOptionsThatJavaRefuses() throws Exception {
+    write(
+        "lib/runtime/bin/java",
+        "#!/bin/sh\ncase $_JAVA_OPTIONS in *Perm*) exit 1 ;; esac; echo $_JAVA_OPTIONS\n");
+    assertThat(launch("status", "_JAVA_OPTIONS=-XX:MaxPermSize=1g -Da='b c' -verbose:gc -Xmx9g"))
+        .isEqualTo("-Da='b c'\n");
+  }
+
+  @Test
+  void theSettingsOfTheCallersShellReachNeitherTheLauncherNorItsChildren() throws Exception {
+    write("lib/runtime/bin/java", "#!/bin/sh\necho \"$PATH$SHELLOPTS$BASHOPTS$TMOUT\"\n");
+    write("profile", "echo Loading modules\n");
+    assertThat(
+            launch(
+                "status",
+                "PATH=/nowhere",
+                "BASH_ENV=" + top.resolve("profile"),
+                "SHELLOPTS=xtrace:noglob",
+                "BASHOPTS=failglob",
+                "TMOUT=900",
+                "BASH_FUNC_readlink%%=() { :; }"))
+        .isEqualTo("/nowhere:/usr/bin:/bin\n");
+  }
+
+  @Test
+  void anAgentHasTheHardLimits() throws Exception {
+    write("lib/runtime/bin/java", "#!/bin/sh\n[ $(ulimit -St) = $(ulimit -Ht) ] && echo raised\n");
+    Shell.Result agent =
+        new Shell(Map.of("JAVA_HOME", ""))
+            .run("prlimit", "--cpu=100:", top.resolve("scripts/regionfs"), "agent");
+    assertThat(agent.out()).isEqualTo("raised\n");
+  }
+
+  @Test
   void theCallersCollectorReplacesOurs() throws Exception {
     assertThat(launch("status")).contains("UseSerialGC");
     assertThat(launch("status", "REGIONFS_JAVA_OPTS=-XX:+UseG1GC")).doesNotContain("UseSerialGC");

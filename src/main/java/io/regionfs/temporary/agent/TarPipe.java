@@ -29,7 +29,9 @@ final class TarPipe {
               + "|tar: (acl_\\w+|\\w*setxattrat): .*: Operation not (permitted|supported)",
           Pattern.DOTALL);
 
-  private static final String LAST_WORDS = "tar: Exiting with failure status";
+  /** The last words of tar, and the loader's about a library in LD_PRELOAD that it ignores. */
+  private static final Pattern NO_REASON =
+      Pattern.compile("tar: Exiting with failure status|ERROR: ld\\.so: ");
 
   /** Attributes of RegionFS describe a file's place in one cluster. */
   private static final List<String> TAR_OPTIONS =
@@ -116,6 +118,8 @@ final class TarPipe {
     ProcessBuilder builder =
         new ProcessBuilder(Slurm.ignoringSigterm(command)).directory(directory.toFile());
     builder.environment().remove("TAR_OPTIONS");
+    // The job's environment may have tools of these names that lack GNU's options.
+    builder.environment().merge("PATH", "/usr/bin:/bin", (own, system) -> system + ":" + own);
     builder.environment().put("LC_ALL", "C"); // patterns must match names that are not UTF-8
     return builder.start();
   }
@@ -140,7 +144,7 @@ final class TarPipe {
             for (String line = err.readLine(); line != null; line = err.readLine()) {
               if (LOST_ATTRIBUTE.matcher(line).matches()) {
                 slight = slight.isEmpty() ? line : slight;
-              } else if (grave.isEmpty() && !line.startsWith(LAST_WORDS)) {
+              } else if (grave.isEmpty() && !NO_REASON.matcher(line).lookingAt()) {
                 grave = line;
               }
             }
