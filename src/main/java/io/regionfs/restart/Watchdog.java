@@ -3,6 +3,8 @@ package io.regionfs.restart;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.SearchPaths;
 import io.regionfs.posix.Threads;
 import io.regionfs.threads.DaemonThreads;
 import java.io.File;
@@ -75,6 +77,7 @@ public final class Watchdog implements AutoCloseable {
       List<String> command,
       long successor) {}
 
+  private final String device;
   private final String connection;
   private final int fuse;
 
@@ -83,6 +86,7 @@ public final class Watchdog implements AutoCloseable {
   private final Thread thread = DaemonThreads.create(this::run, "fuse-holder");
 
   private Watchdog(String device, int fuse, @Nullable Plan plan) {
+    this.device = device;
     this.connection = device.substring(device.indexOf(':') + 1);
     this.fuse = fuse;
     this.plan = plan;
@@ -184,6 +188,9 @@ public final class Watchdog implements AutoCloseable {
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .redirectError(ProcessBuilder.Redirect.DISCARD);
     builder.environment().put("REGIONFS_HOLDER", Scripts.HOLDER);
+    MountTable.now().mounts().stream()
+        .filter(mount -> mount.device().equals(device))
+        .forEach(mount -> SearchPaths.keepOutOf(mount.mountPoint(), builder.environment()));
     if (plan == null) {
       return builder.start();
     }

@@ -61,7 +61,7 @@ public final class Agents implements AutoCloseable {
       links.put(
           host,
           new AgentLink(
-              launcher.shellOn(host),
+              launcher.shellOn(host, mountPoint),
               script,
               script.text(mountPoint, host, launcher.jobOf(host)),
               exitCode -> launcher.cure(host, exitCode)));

@@ -1,10 +1,12 @@
 package io.regionfs.temporary;
 
 import io.regionfs.client.Addresses;
+import io.regionfs.posix.SearchPaths;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.temporary.agent.Slurm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -25,7 +27,7 @@ public record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) 
       Pattern.compile(
           "SLURM_(LABELIO|UNBUFFEREDIO|STD(IN|OUT|ERR)MODE|HOSTFILE|DISTRIBUTION|EXACT|EXCLUSIVE|HINT"
               + "|NPROCS|NTASKS.*|GPUS?(_.*)?|(STEP_)?GRES.*|TRES_.*|.*_PER_(GPU|TASK)|THREADS.*|MEM_BIND.*"
-              + "|TIMELIMIT|BCAST|CONTAINER)|SRUN_(CPUS_PER_TASK|CONTAINER)");
+              + "|TIMELIMIT|BCAST|CONTAINER)|SRUN_(CPUS_PER_TASK|CONTAINER.*|INPUT|OUTPUT|ERROR)");
 
   /** A Slurm job. */
   public record Job(String id, List<String> hosts) {
@@ -59,11 +61,13 @@ public record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) 
   }
 
   /** A session of its own keeps Ctrl-C from breaking the connection before the hosts are told. */
-  ProcessBuilder shellOn(String host) throws IOException {
+  ProcessBuilder shellOn(String host, String mountPoint) throws IOException {
     List<String> words = new ArrayList<>(List.of("setsid"));
     words.addAll(wayTo(host, false));
     words.add("/bin/sh");
-    return builder(words);
+    ProcessBuilder builder = builder(words);
+    SearchPaths.keepOutOf(Path.of(mountPoint), builder.environment());
+    return builder;
   }
 
   /** Leaves stdin to the script. In Base64, no login shell can misread it. */
