@@ -30,6 +30,7 @@ public final class Doctor {
     findings.add(processor());
     findings.addAll(new FuseChecks(machine).examine());
     findings.addAll(new MemoryChecks(machine).examine());
+    findings.addAll(new LimitChecks(machine).examine());
     findings.addAll(rdma.examine());
     findings.addAll(new NetworkChecks(machine).examine());
     findings.addAll(new KernelChecks(machine).examine());

@@ -3,6 +3,8 @@ package io.regionfs.doctor;
 import io.regionfs.posix.Capabilities;
 import io.regionfs.posix.LibC;
 import io.regionfs.verbs.device.Libraries;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -26,6 +28,31 @@ public record ExaminedMachine(
 
   Path path(String below) {
     return root.resolve(below);
+  }
+
+  /** The first word after a label in a file of /proc/self; empty: there is none. */
+  String ofProcess(String file, String label) {
+    try (Stream<String> lines =
+        Files.lines(path("proc/self").resolve(file), StandardCharsets.ISO_8859_1)) {
+      return lines
+          .filter(line -> line.startsWith(label))
+          .map(line -> line.substring(label.length()).strip().split("\\s", -1)[0])
+          .findFirst()
+          .orElse("");
+    } catch (IOException e) {
+      return "";
+    }
+  }
+
+  /** Whether the user database lacks this user. Java then gives the number as the name. */
+  boolean isNameless() {
+    try {
+      String number = Integer.toString(uid);
+      return Files.getOwner(path("proc/self")).getName().equals(number)
+          && !System.getProperty("user.name", "").equals(number);
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   Libraries libraries() {

@@ -67,6 +67,20 @@ record FuseChecks(ExaminedMachine machine) {
           program.get() + " is not set-user-id: only root can mount",
           "as root: install the system's fuse3, or chmod u+s its fusermount");
     }
+    if (machine.ofProcess("status", "NoNewPrivs:").equals("1")) {
+      return new Finding(
+          "fusermount",
+          without,
+          "it cannot become root, because this process has no_new_privs",
+          "mount outside of the container or sandbox, and bind the mount into it");
+    }
+    if (machine.isNameless()) {
+      return new Finding(
+          "fusermount",
+          without,
+          "it refuses user " + machine.uid() + ", who has no name on this host",
+          "ask the administrator to make 'getent passwd " + machine.uid() + "' work here");
+    }
     if (!Files.exists(machine.path("etc/mtab"))) {
       return new Finding(
           "fusermount",

@@ -21,7 +21,7 @@ record MemoryChecks(ExaminedMachine machine) {
   private static final String HUGE_PAGES = "sys/kernel/mm/transparent_hugepage/shmem_enabled";
 
   List<Finding> examine() {
-    return List.of(sharedMemory(), logout(), limit(), hugePages(), state());
+    return List.of(sharedMemory(), logout(), limit(), hugePages(), state(), temporaryState());
   }
 
   private Finding logout() {
@@ -41,6 +41,10 @@ record MemoryChecks(ExaminedMachine machine) {
               + " in /dev/shm ("
               + store.type()
               + ")";
+      if (!Files.isWritable(machine.path("dev/shm"))) {
+        return Finding.warn(
+            "memory", "this user cannot write to /dev/shm", "give --memory-dir on another tmpfs");
+      }
       return store.getUsableSpace() >= SMALL_MEMORY
           ? Finding.ok("memory", found)
           : Finding.warn(
@@ -104,21 +108,33 @@ record MemoryChecks(ExaminedMachine machine) {
   private Finding state() {
     Path state =
         new Directories(machine.uid(), machine.environment()).state(Path.of("/x")).getParent();
-    Path there = machine.path(Objects.requireNonNull(state).toString().substring(1));
+    return disk("state", Objects.requireNonNull(state));
+  }
+
+  /** The same for {@code up} and {@code run}. */
+  private Finding temporaryState() {
+    return disk("state of run", Path.of("/tmp"));
+  }
+
+  private Finding disk(String check, Path state) {
+    Path there = machine.path(state.toString().substring(1));
     while (!Files.exists(there) && there.getParent() != null) {
       there = there.getParent();
+    }
+    if (!Files.isWritable(there)) {
+      return Finding.warn(check, "this user cannot write to " + state, "give --state-dir");
     }
     try {
       long free = Files.getFileStore(there).getUsableSpace();
       String found = Sizes.format(free) + " free for state in " + state;
       return free >= SMALL_DISK
-          ? Finding.ok("state", found)
+          ? Finding.ok(check, found)
           : Finding.warn(
-              "state",
+              check,
               found + ": below 64 MiB a metadata service refuses changes",
               "make room, or give --state-dir on another disk");
     } catch (IOException e) {
-      return Finding.warn("state", state + ": " + Directories.reason(e), "give --state-dir");
+      return Finding.warn(check, state + ": " + Directories.reason(e), "give --state-dir");
     }
   }
 }

@@ -56,6 +56,27 @@ class DoctorTest {
         .containsExactly(cure);
   }
 
+  private ExaminedMachine withProcessFile(String name, String text) throws IOException {
+    Files.writeString(Files.createDirectories(directory.resolve("proc/self")).resolve(name), text);
+    return new ExaminedMachine(directory, 1000, false, Map.of());
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "unlimited, unlimited, OK, OK, none",
+    "20000000, 3600, FAIL, WARN, a mount needs 64.0 MiB",
+    "200000000, unlimited, WARN, OK, can have only 128 MiB"
+  })
+  void limitsThatANodeInheritsAreFound(
+      String bytes, String seconds, Verdict ofFiles, Verdict ofTime, String found)
+      throws IOException {
+    String limits = "Max cpu time  %s  unlimited  seconds%nMax file size  %s  unlimited  bytes%n";
+    List<Finding> findings =
+        new LimitChecks(withProcessFile("limits", limits.formatted(seconds, bytes))).examine();
+    assertThat(findings).extracting(Finding::verdict).containsExactly(ofFiles, ofTime);
+    assertThat(findings.get(0).found()).contains(found);
+  }
+
   /** As in a container without CAP_SYS_ADMIN. */
   @Test
   void userZeroThatMayNotMountIsToldSo() {

@@ -114,6 +114,70 @@ class SiteIT {
     }
   }
 
+  /** As on Red Hat's systems, sh is bash, and so takes its settings from the environment. */
+  @Test
+  void theJobsShellToolsAndSearchPathsDoNotReachOurProcesses() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String said =
+          on(
+              hosts,
+              "gpu01",
+              """
+          mount --bind /bin/bash "$(readlink -f /bin/sh)"
+          cat >job <<'END'
+          mkdir bin; printf '#!/bin/sh\\nexit 1\\n' >bin/tar; chmod +x bin/tar
+          set -euo pipefail; shopt -s failglob; ulimit -Sf 1000
+          export SHELLOPTS BASHOPTS TMOUT=1 PATH=/tmp/r/bin:$PWD/bin:$PATH LD_LIBRARY_PATH=/tmp/r/lib TMPDIR=/tmp/r
+          export JAVA_TOOL_OPTIONS=-XX:MaxPermSize=1g
+          regionfs run /tmp/r --hosts gpu01 --memory 32M --stage-out results bash -c '
+            sleep 2; regionfs status; kill -KILL $(cat /tmp/regionfs-up-*/node/lock); printf %q "$0" >/tmp/r/word' $'caf\\351'
+          END
+          as guest bash ../job""");
+      assertThat(said).contains("All is well", "0 after a crash; the mount survives a crash");
+      assertThat(hosts.shared.resolve("guest/results/word")).hasContent("$'caf\\351'");
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  void aFullTmpCostsNoResultsAndIsRefusedWithACureThatWorks() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String said =
+          on(
+              hosts,
+              "gpu01",
+              """
+          mount -o remount,size=200M /tmp; run='as guest regionfs run /mnt/r --hosts gpu01 --memory 32M'
+          $run --stage-out results sh -c 'echo kept >/mnt/r/file; sync /mnt/r; cat /dev/zero >/tmp/full; sleep 3'
+          cat /dev/zero >>/tmp/full || :
+          as guest regionfs doctor | grep '^warn  state of run'
+          $run touch ran || $run --state-dir /mnt/state touch cured""");
+      assertThat(said).containsPattern("gpu01: /tmp has .* give --state-dir");
+      assertThat(hosts.shared.resolve("guest/results/file")).hasContent("kept");
+      assertThat(hosts.shared.resolve("guest/ran")).doesNotExist();
+      assertThat(hosts.shared.resolve("guest/cured")).exists();
+    }
+  }
+
+  @Test
+  void runAndDoctorNameWhatKeepsAUserFromMounting() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String said =
+          on(
+              hosts,
+              "gpu01",
+              """
+          for as in 'as guest setpriv --no-new-privs' 'as guest prlimit --fsize=9000000' 'setpriv --reuid 4321 env HOME=/tmp'; do
+            $as regionfs run /tmp/r --hosts gpu01 touch /tmp/ran || $as regionfs doctor || :
+          done
+          as guest sh -c 'umask 177; regionfs run /tmp/r --hosts gpu01 touch /tmp/ran' || [ ! -e /tmp/ran ]""");
+      for (String cause : List.of("no_new_privs", "files may have only", "has no name")) {
+        assertThat(said).containsPattern("gpu01: .*" + cause).containsPattern("\nfail .*" + cause);
+      }
+      assertThat(said).contains("umask u+rwx");
+    }
+  }
+
   @Test
   void onlyItsUserReachesANodeFromAContainerAndCleanersCostNoResults() throws Exception {
     try (SshHosts hosts = new SshHosts(1)) {

@@ -3,6 +3,7 @@ package io.regionfs.daemon.state;
 import io.regionfs.admin.CommandException;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
@@ -23,7 +24,8 @@ import java.util.stream.Stream;
  *   <li>State (log, lock, identity): {@code /var/lib/regionfs/NAME} for root, else {@code
  *       $XDG_STATE_HOME/regionfs/NAME} ({@code ~/.local/state}).
  *   <li>Running nodes: {@code /run/regionfs} for root, else {@code $XDG_RUNTIME_DIR/regionfs} or
- *       {@code /tmp/regionfs-UID}. {@code $REGIONFS_RUNTIME_DIR} overrides it.
+ *       {@code /tmp/regionfs-UID}, which is in {@code /dev/shm} if {@code /tmp} is full or
+ *       read-only. {@code $REGIONFS_RUNTIME_DIR} overrides it.
  *   <li>Lent memory: {@code /dev/shm/regionfs-UID-NAME}.
  * </ul>
  *
@@ -36,6 +38,7 @@ import java.util.stream.Stream;
  */
 public record Directories(int uid, Map<String, String> environment) {
   private static final int LONGEST_NAME = 120;
+  private static final long RECORD_BYTES = 1 << 20;
 
   public static Directories ofThisProcess() {
     return new Directories(Processes.ownUser(), System.getenv());
@@ -80,7 +83,8 @@ public record Directories(int uid, Map<String, String> environment) {
     Stream<Path> others =
         hasChosenRuntime() || owns("/run")
             ? Stream.of()
-            : Stream.of(Path.of("/tmp/regionfs-" + uid), Path.of("/run/user/" + uid, "regionfs"));
+            : Stream.of(
+                runtimeIn("/tmp"), runtimeIn("/dev/shm"), Path.of("/run/user/" + uid, "regionfs"));
     return Stream.concat(Stream.of(runtime()), others.filter(this::isOwn)).distinct().toList();
   }
 
@@ -104,7 +108,15 @@ public record Directories(int uid, Map<String, String> environment) {
             && Files.isDirectory(Path.of(session))
             && Files.isWritable(Path.of(session))
         ? Path.of(session, "regionfs")
-        : Path.of("/tmp/regionfs-" + uid);
+        : runtimeIn(takesRecords("/tmp") || !takesRecords("/dev/shm") ? "/tmp" : "/dev/shm");
+  }
+
+  private Path runtimeIn(String parent) {
+    return Path.of(parent, "regionfs-" + uid);
+  }
+
+  private static boolean takesRecords(String directory) {
+    return new File(directory).canWrite() && new File(directory).getUsableSpace() >= RECORD_BYTES;
   }
 
   /** Turns a path into a readable file name. Different paths have different names. */
@@ -136,6 +148,13 @@ public record Directories(int uid, Map<String, String> environment) {
    * @throws CommandException if it cannot be made, or belongs to another user
    */
   public static Path makePrivate(Path directory) {
+    return makePrivate(directory, "name another place");
+  }
+
+  /**
+   * @param cure how the user names another place
+   */
+  public static Path makePrivate(Path directory, String cure) {
     try {
       Path parent = directory.getParent();
       if (parent != null) {
@@ -147,12 +166,12 @@ public record Directories(int uid, Map<String, String> environment) {
       if (!Integer.valueOf(self).equals(owner) && self != 0) {
         String user = Files.getOwner(directory, LinkOption.NOFOLLOW_LINKS).getName();
         throw new CommandException(
-            directory + " belongs to user " + user + ": run this as that user, or name another");
+            directory + " belongs to user " + user + ": run this as that user, or " + cure);
       }
       return directory;
     } catch (IOException e) {
       throw new CommandException(
-          "cannot make directory " + directory + ": " + reason(e) + ": name another place", e);
+          "cannot make directory " + directory + ": " + reason(e) + ": " + cure, e);
     }
   }
 

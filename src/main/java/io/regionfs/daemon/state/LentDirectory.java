@@ -77,7 +77,7 @@ public final class LentDirectory implements AutoCloseable {
       throws IOException {
     Path base = base(node);
     checkPlace(node);
-    Directories.makePrivate(base);
+    Directories.makePrivate(base, "give --memory-dir on another tmpfs");
     boolean prepared = false;
     try {
       LentDirectory directory = prepare(node, base, clusterId, state, running, device);

@@ -48,7 +48,7 @@ public final class RunningMounts {
 
   /** The same for a process that writes files there. */
   public static RunningMounts forNode() {
-    Directories.makePrivate(Directories.ofThisProcess().runtime());
+    Directories.makePrivate(Directories.ofThisProcess().runtime(), "set REGIONFS_RUNTIME_DIR");
     return ofThisUser();
   }
 

@@ -29,6 +29,7 @@ final class HostExamination {
       throw new CommandException(String.join("; ", failures));
     }
     if (!work.hasPlan()) {
+      work.reserveSpare();
       prepare(mountPoint, work);
     }
     return new AgentCall.Examined(
@@ -39,7 +40,7 @@ final class HostExamination {
   /** A warning matters if files may be lost, or if an RDMA device stays unused. */
   private static boolean matters(Finding finding) {
     return finding.verdict() == Finding.Verdict.WARN
-        && finding.check().matches("logout|rdma.*|libdisni|memlock");
+        && finding.check().matches("logout|(file|time) limit|rdma.*|libdisni|memlock");
   }
 
   private static String text(Finding finding) {

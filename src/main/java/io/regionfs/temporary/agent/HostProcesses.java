@@ -40,6 +40,9 @@ final class HostProcesses {
   private static final long POLL_MILLIS = 10;
   private static final int LONGEST_NAME = 64;
 
+  /** A replica sets 24 MiB aside, and refuses changes unless 64 MiB stay free. */
+  private static final long REPLICA_BYTES = 88L << 20;
+
   private final WorkDirectory work;
   private final String host;
   private final boolean inJob;
@@ -119,6 +122,9 @@ final class HostProcesses {
   void startReplica(ClusterPlan plan) throws IOException {
     Optional<ClusterPlan.Replica> own = plan.replicaOn(host);
     if (own.isPresent() && !replicaRuns()) {
+      if (plan.provisional()) {
+        work.checkRoom(REPLICA_BYTES, "the metadata replica");
+      }
       work.noteBoot();
       commands.start(
           replicaCommand(plan, own.get()), Directories.makePrivate(work.replica()), inJob);

@@ -3,6 +3,7 @@ package io.regionfs.temporary.agent;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.model.Sizes;
 import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.Processes;
 import java.io.IOException;
@@ -27,6 +28,7 @@ import java.util.UUID;
  * cluster.json   the {@link ClusterPlan}
  * input.json     the {@link StagedInput}
  * secret
+ * spare          room for the last plan, in case other programs fill the disk
  * node, replica  state directories
  * boot           the id of the boot in which the replica was started
  * lock           held by the agent that is at work
@@ -44,6 +46,8 @@ public record WorkDirectory(Path path) {
 
   private static final String PLAN = "cluster.json";
   private static final String INPUT = "input.json";
+  private static final String SPARE = "spare";
+  private static final int SPARE_BYTES = 1 << 20;
   private static final String BOOT = "boot";
   private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
   private static final int OTHERS = 0077;
@@ -136,7 +140,7 @@ public record WorkDirectory(Path path) {
   }
 
   public void make() throws IOException {
-    Directories.makePrivate(path);
+    Directories.makePrivate(path, "give --state-dir");
     if (!isOurs()) {
       throw new CommandException(path + " is not a private directory of this user: remove it");
     }
@@ -173,9 +177,34 @@ public record WorkDirectory(Path path) {
 
   private void write(String name, Object value) throws IOException {
     make(); // again, after a cleaner
-    // After a power failure, an empty file would keep the host from returning.
-    DurableFiles.replace(
-        path.resolve(name), Json.write(value).getBytes(StandardCharsets.UTF_8), true);
+    byte[] content = Json.write(value).getBytes(StandardCharsets.UTF_8);
+    try {
+      // After a power failure, an empty file would keep the host from returning.
+      DurableFiles.replace(path.resolve(name), content, true);
+    } catch (IOException e) {
+      if (!Files.deleteIfExists(path.resolve(SPARE))) {
+        throw e;
+      }
+      DurableFiles.replace(path.resolve(name), content, true);
+    }
+  }
+
+  /** Sets room aside, without which a full disk would stop the stage-out. */
+  void reserveSpare() throws IOException {
+    checkRoom(2 * SPARE_BYTES, "the cluster's state");
+    Files.write(path.resolve(SPARE), new byte[SPARE_BYTES]);
+  }
+
+  /**
+   * @throws CommandException if the disk has fewer bytes free
+   */
+  void checkRoom(long bytes, String user) throws IOException {
+    long free = Files.getFileStore(path).getUsableSpace();
+    if (free < bytes) {
+      throw new CommandException(
+          "%s has %s free, and %s needs %s: make room there, or give --state-dir"
+              .formatted(path.getParent(), Sizes.format(free), user, Sizes.format(bytes)));
+    }
   }
 
   boolean hasPlan() {
@@ -262,7 +291,10 @@ public record WorkDirectory(Path path) {
   /** Deletes the cluster's state. The plan goes last, so that an interrupted removal is found. */
   void clear() throws IOException {
     for (Path entry :
-        entries("{secret,node,replica,guard-*,restarts-*," + BOOT + "," + INPUT + "}")) {
+        entries(
+            "{secret,node,replica,guard-*,restarts-*,"
+                + String.join(",", BOOT, INPUT, SPARE)
+                + "}")) {
       delete(entry);
     }
     Files.deleteIfExists(path.resolve(PLAN));

@@ -48,8 +48,16 @@ public final class WorkLock implements AutoCloseable {
       return false;
     }
     held = channel;
-    channel.truncate(0).write(StandardCharsets.UTF_8.encode("" + ProcessHandle.current().pid()));
+    sign(channel);
     return true;
+  }
+
+  private static void sign(FileChannel channel) {
+    try {
+      channel.truncate(0).write(StandardCharsets.UTF_8.encode("" + ProcessHandle.current().pid()));
+    } catch (IOException e) {
+      return; // the number is only for a message, and 'down' has to work on a full disk
+    }
   }
 
   /** For the user, after {@link #tryLock} has failed. It differs for each holder. */
