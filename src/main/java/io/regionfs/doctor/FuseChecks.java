@@ -2,11 +2,13 @@ package io.regionfs.doctor;
 
 import io.regionfs.doctor.Finding.Verdict;
 import io.regionfs.posix.Fusermount;
+import io.regionfs.verbs.device.Libraries;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /** Checks what a FUSE mount needs: the device, the library and fusermount. */
@@ -37,9 +39,9 @@ record FuseChecks(ExaminedMachine machine) {
 
   private Finding library() {
     String library = System.mapLibraryName("fuse") + ".2";
-    return machine
-        .libraries()
+    return new Libraries(machine.root(), Map.of())
         .find(library)
+        .or(() -> machine.libraries().find(library))
         .map(path -> Finding.ok("fuse library", path.toString()))
         .orElseGet(
             () ->

@@ -1,5 +1,8 @@
 package io.regionfs.fuse;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.stream.Stream;
 import jnr.ffi.LibraryLoader;
 import jnr.ffi.Pointer;
 import jnr.ffi.annotations.Delegate;
@@ -55,9 +58,21 @@ public interface LibFuse2 {
   /** Frees the session and closes its /dev/fuse. Does not unmount. */
   void fuse_destroy(long fuse);
 
-  /** UnsatisfiedLinkError if the library is not installed. */
+  /**
+   * UnsatisfiedLinkError if the library is not installed. The system's comes first: one in
+   * LD_LIBRARY_PATH would run the fusermount of its own environment, which lacks the privilege.
+   */
   static LibFuse2 load() {
-    return LibraryLoader.create(LibFuse2.class).failImmediately().load("libfuse.so.2");
+    String name = "libfuse.so.2";
+    String machine = System.getProperty("os.arch", "").replace("amd64", "x86_64");
+    String library =
+        Stream.of("/usr/lib/" + machine + "-linux-gnu", "/usr/lib64")
+            .map(directory -> Path.of(directory, name))
+            .filter(Files::isRegularFile)
+            .map(Path::toString)
+            .findFirst()
+            .orElse(name);
+    return LibraryLoader.create(LibFuse2.class).failImmediately().load(library);
   }
 
   /**

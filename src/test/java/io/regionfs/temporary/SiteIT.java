@@ -126,8 +126,10 @@ class SiteIT {
           mount --bind /bin/bash "$(readlink -f /bin/sh)"
           cat >job <<'END'
           mkdir bin; printf '#!/bin/sh\\nexit 1\\n' >bin/tar; chmod +x bin/tar
+          mkdir lib; install "$(command -v fusermount)" /mnt/fusermount
+          LC_ALL=C sed s,/bin/fusermount,/mnt/fusermount, /usr/lib/*/libfuse.so.2 >lib/libfuse.so.2
           set -euo pipefail; shopt -s failglob; ulimit -Sf 1000
-          export SHELLOPTS BASHOPTS TMOUT=1 PATH=/tmp/r/bin:$PWD/bin:$PATH LD_LIBRARY_PATH=/tmp/r/lib TMPDIR=/tmp/r
+          export SHELLOPTS BASHOPTS TMOUT=1 PATH=/tmp/r/bin:$PWD/bin:$PATH LD_LIBRARY_PATH=/tmp/r/lib:$PWD/lib TMPDIR=/tmp/r
           export JAVA_TOOL_OPTIONS=-XX:MaxPermSize=1g
           regionfs run /tmp/r --hosts gpu01 --memory 32M --stage-out results bash -c '
             sleep 2; regionfs status; kill -KILL $(cat /tmp/regionfs-up-*/node/lock); printf %q "$0" >/tmp/r/word' $'caf\\351'
