@@ -18,7 +18,6 @@ public final class Md5 {
   private static final int NATIVE_BYTES = 1 << 20;
 
   /** Public only because jnr-ffi implements it. Source: EVP_DigestInit(3). */
-  @SuppressWarnings("checkstyle:MethodName")
   public interface LibCrypto {
     long EVP_md5();
 
@@ -36,7 +35,7 @@ public final class Md5 {
         try {
           return LibraryLoader.create(LibCrypto.class).failImmediately().load(name);
         } catch (UnsatisfiedLinkError missing) {
-          continue; // Java's own will do
+          // The next one, or Java's own, will do.
         }
       }
       return null;

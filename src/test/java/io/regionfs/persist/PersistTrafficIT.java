@@ -89,7 +89,7 @@ class PersistTrafficIT {
     final ClusterFixture cluster;
     private final List<Process> copiers = new ArrayList<>();
 
-    Job(int hosts, String... options) throws Exception {
+    Job(int hosts, Object... options) throws Exception {
       cluster = ClusterFixture.asUser(hosts, "", options);
       Files.setAttribute(
           Files.createDirectory(cluster.directory.resolve("target")), "unix:mode", 0777);

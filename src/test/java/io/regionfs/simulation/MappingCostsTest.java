@@ -214,10 +214,10 @@ class MappingCostsTest extends WorstMoments {
     makeFile("replicas", "1");
     OpenFile near = open(home.node(), file);
     MappedPages mapping = map(mapper, Program.O_RDONLY);
-    try (OpenFile unused = open(mapper.node(), file)) {
-      new Program(home.node()).write(near, STRIPE, Long.BYTES, 1, false);
-      cluster.pass(SOON);
-    }
+    OpenFile truncating = open(mapper.node(), file);
+    new Program(home.node()).write(near, STRIPE, Long.BYTES, 1, false);
+    cluster.pass(SOON);
+    truncating.close();
     cluster.pass(SOON);
     assertThat(sum(mapping)).isEqualTo(1);
   }

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Writes into pages that have no memory yet. */
 class NewPagesTest {
-  private static final int PAGE = (int) KernelPage.BYTES;
+  private static final int PAGE = KernelPage.BYTES;
 
   @Test
   void aWriteAcrossHolesAndDataSurvivesARestart() throws IOException {
@@ -68,8 +68,12 @@ class NewPagesTest {
       host.write(region, 0, pattern(PAGE, 1));
 
       Source source = new Source(Memory.addressOf(mapping), 4 * PAGE);
-      assertThatThrownBy(() -> region.write(0, source, 0, 4 * PAGE)).hasMessageContaining("pwrite");
-      Reference.reachabilityFence(mapping);
+      try {
+        assertThatThrownBy(() -> region.write(0, source, 0, 4 * PAGE))
+            .hasMessageContaining("pwrite");
+      } finally {
+        Reference.reachabilityFence(mapping);
+      }
       assertThat(host.memory.status().allocatedBytes()).isEqualTo(PAGE);
       host.restart();
       Region again = host.open(1);
