@@ -132,7 +132,7 @@ def load(file: Path) -> Parts:
         raise Refusal(f"{file} has only some jobs, but a mean must cover all: measure again without --jobs")
     parts: Parts = {}
     for name, values in figures.items():
-        if name in NEVER_SHOWN:
+        if name in NEVER_SHOWN or "_against" in name:
             continue
         row, section = row_of(name, values), section_of(name)
         if "regionfs" in values:
@@ -288,7 +288,7 @@ def features(rows: Sequence[Row]) -> list[str]:
     """The chosen rows without a peer, and all that have missed their target: the choice must not hide a loss."""
     by_note: dict[str, list[list[str]]] = {"": []}
     for row in rows:
-        if "peer" not in row.values and not row.name.startswith("uses_") and (row.missed or row.name in ALWAYS_SHOWN):
+        if "peer" not in row.values and "tmpfs_s" not in row.values and (row.missed or row.name in ALWAYS_SHOWN):
             by_note.setdefault(section_of(row.name).note, []).append([row.label, row.result()])
     tables = [f"{note}\n\n{table(['Measurement', 'Result'], lines)}".lstrip() for note, lines in by_note.items() if lines]
     return ["## Single features", *tables] if tables else []

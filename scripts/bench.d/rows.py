@@ -120,6 +120,8 @@ SECTIONS = (
         for who, text in (("root", "as root"), ("user_6.8", "as a user of Linux 6.8"), ("user_5.15", "as a user of Linux 5.15"))},
         "Seconds, and the memory that each step adds on two hosts. Weights reach `/dev/shm` over one TCP connection; "
         "samples of 110 KB are there already."),
+    Section("uses", "Checkpoints", {
+        "uses_checkpoint_write_user_6.8_beside_c": "a user writes a checkpoint, rate vs. a minimal filesystem in C"}),
     Section("samples", "Samples of 110 KB, as a user of Linux 6.8", {
         "samples_cache": "a cached sample, of which every second is remote, time vs. a minimal filesystem in C",
         "samples_again": "a cached sample that is read again, time vs. that filesystem",
@@ -257,6 +259,7 @@ ALWAYS_SHOWN = {
     "stripes_new", "stripes_read_link", "move", "read_during_move", "encrypted_calls", "encrypted_read_4k", "encrypted_read_1m",
     "persist_disk_large", "persist_bucket_small", "persist_memory", "objects_time", "objects_heap",
     "bucket_large_first", "bucket_large_far", "shards_persist", "shards_load", *ARRAYS,
+    "samples_cache", "samples_again", "samples_sealed", "uses_checkpoint_write_user_6.8_beside_c", "persist_bucket_large",
     "library_read_4k", "fail_over", "restart_planned", "requests_read_1", "requests_write_1", "requests_mixed_1", "up_1_host",
     *(f"{device}_read_{block}" for device in ("device", "siw", "rxe") for block in BLOCKS)}
 
