@@ -63,8 +63,9 @@ public final class Workers implements Executor, AutoCloseable {
     try {
       environment.execute(this::work);
     } catch (OutOfMemoryError e) { // not even a timer can start, in a process without spare threads
-      withdraw(task);
-      throw e;
+      if (tryWithdraw(task)) {
+        throw e;
+      }
     }
   }
 
@@ -83,9 +84,10 @@ public final class Workers implements Executor, AutoCloseable {
     }
   }
 
-  private synchronized void withdraw(Runnable task) {
-    waiting.remove(task);
+  /** False if another thread has taken the task, so that the caller must not do its work too. */
+  private synchronized boolean tryWithdraw(Runnable task) {
     onThreadGone();
+    return waiting.remove(task);
   }
 
   @GuardedBy("this")

@@ -48,6 +48,26 @@ class WorkersTest {
   }
 
   @Test
+  void aTaskThatAnotherThreadHasRunMeanwhileDoesNotFail() {
+    List<Runnable> started = new CopyOnWriteArrayList<>();
+    Environment limited =
+        new ManualEnvironment() {
+          @Override
+          public void execute(Runnable thread) {
+            started.add(thread);
+            if (started.size() > 1) {
+              started.get(0).run();
+              throw new OutOfMemoryError("unable to create native thread");
+            }
+          }
+        };
+    Workers workers = new Workers(limited, "limited", 2);
+    workers.execute(() -> seen.add("first"));
+    workers.execute(() -> seen.add("second"));
+    assertThat(seen).containsExactly("first", "second");
+  }
+
+  @Test
   void aScheduledTaskRunsWhenItIsDueUnlessTheWorkersAreClosed() throws Exception {
     ManualEnvironment time = new ManualEnvironment();
     Workers workers = new Workers(time, "timed", 1);
