@@ -103,7 +103,6 @@ final class BucketDownloads implements AutoCloseable {
       this.offset = range.getOffset();
       this.end = endOf(range);
       this.reader = reader;
-
       running.incrementAndGet();
     }
 

@@ -49,7 +49,6 @@ final class BucketOrigin implements Origin, AutoCloseable {
   private final BucketRecord record;
   private final BucketAddress address;
   private final Supplier<@Nullable AccessKeys> keys;
-
   private final BucketDownloads downloads;
   private final Workers probes;
   private final AtomicBoolean probing = new AtomicBoolean();

@@ -51,7 +51,7 @@ final class DirectoryOrigin implements Origin {
       check(cache);
     }
     OriginDirectory origin = new OriginDirectory(cache, filesystems);
-    Samples.OfFile earlier = samples.of(file.inode(), new NodeId(cache.getHost()));
+    Samples.OfFile earlier = new Samples.OfFile(samples, file.inode(), new NodeId(cache.getHost()));
     try {
       if (origin.read(file.path(), file.version(), earlier, range, sink)) {
         return true;

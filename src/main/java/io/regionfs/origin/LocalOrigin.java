@@ -19,7 +19,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -61,12 +60,13 @@ final class LocalOrigin implements AutoCloseable {
     this.origins = origins;
   }
 
-  /** Runs a task that may block on the origin. */
-  CompletableFuture<Reply> submit(Supplier<Reply> task) {
+  /** Runs a task that may block on the origin. The reply is empty. */
+  CompletableFuture<Reply> submit(Runnable task) {
     if (unanswered.get() >= THREADS + MOST_WAITING) {
       return CompletableFuture.failedFuture(new FsException(Errno.EAGAIN, "it does not answer"));
     }
-    CompletableFuture<Reply> reply = CompletableFuture.supplyAsync(task, calls);
+    CompletableFuture<Reply> reply =
+        CompletableFuture.runAsync(task, calls).thenApply(done -> Reply.getDefaultInstance());
     unanswered.incrementAndGet();
     return reply.whenComplete((done, failure) -> unanswered.decrementAndGet());
   }
@@ -76,8 +76,8 @@ final class LocalOrigin implements AutoCloseable {
   }
 
   /** ENXIO unless this host has the origin now. */
-  void check(CacheRecord cache) {
-    origins.apply(cache).check(cache);
+  CompletableFuture<Reply> check(CacheRecord cache) {
+    return submit(() -> origins.apply(cache).check(cache));
   }
 
   boolean isSlow(CacheRecord cache) {

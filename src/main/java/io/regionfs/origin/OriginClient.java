@@ -1,5 +1,8 @@
 package io.regionfs.origin;
 
+import static java.util.Collections.max;
+import static java.util.concurrent.CompletableFuture.supplyAsync;
+
 import com.google.protobuf.ByteString;
 import io.regionfs.data.Origins;
 import io.regionfs.meta.ClusterNode;
@@ -166,7 +169,9 @@ public final class OriginClient implements Origins, AutoCloseable {
   }
 
   private @Nullable Duration leftAfter(Duration waited) {
-    return timeout == null ? null : longer(timeout.minus(waited), timeout.dividedBy(LEAST_SHARE));
+    return timeout == null
+        ? null
+        : max(List.of(timeout.minus(waited), timeout.dividedBy(LEAST_SHARE)));
   }
 
   @Override
@@ -184,13 +189,9 @@ public final class OriginClient implements Origins, AutoCloseable {
   /** Returns how many bytes the destination has got, at least one. */
   private int readSome(
       InodeId file, OriginRead range, Destination destination, @Nullable Duration limit) {
-    var unused =
-        whileCached(
-            file,
-            () -> {
-              InodeId top = cacheOf(file);
-              return askAny(top, file, new Read(top, file, range, destination), limit);
-            });
+    InodeId top = cacheOf(file);
+    Read read = new Read(top, file, range, destination);
+    var unused = whileCached(file, () -> askAny(top, file, read, limit));
     return destination.bytes();
   }
 
@@ -263,19 +264,12 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   /** Completes when all other hosts have answered, or have failed to. */
   CompletableFuture<Void> sendLogin(ByteString envelope, Executor threads) {
+    OriginCall call = OriginCall.newBuilder().setLogin(envelope).build();
     return CompletableFuture.allOf(
         metadata.recentNodes().stream()
             .filter(host -> host.isLender() && serviceOf(host.id()) == null)
             .map(
-                host ->
-                    CompletableFuture.supplyAsync(
-                        () ->
-                            ask(
-                                host,
-                                NO_CACHE,
-                                OriginCall.newBuilder().setLogin(envelope),
-                                QUESTION),
-                        threads))
+                host -> supplyAsync(() -> ask(host, NO_CACHE, call.toBuilder(), QUESTION), threads))
             .toArray(CompletableFuture<?>[]::new));
   }
 
@@ -327,10 +321,6 @@ public final class OriginClient implements Origins, AutoCloseable {
     } finally {
       searches.remove(search);
     }
-  }
-
-  private static Duration longer(Duration one, Duration other) {
-    return one.compareTo(other) > 0 ? one : other;
   }
 
   /** A program gets only the error's number, so the log has to name the origin. */

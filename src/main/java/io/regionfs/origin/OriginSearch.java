@@ -1,5 +1,7 @@
 package io.regionfs.origin;
 
+import static java.util.Collections.min;
+
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -98,7 +100,7 @@ final class OriginSearch {
     while (true) {
       long asked = environment.nanos();
       Duration left = limit == null ? deadline : limit.minusNanos(asked - startNanos);
-      Reply reply = call.to(host, new Attempt(shorter(deadline, left), silence, rounds == 1));
+      Reply reply = call.to(host, new Attempt(min(List.of(deadline, left)), silence, rounds == 1));
       boolean running = reply.getErrno() == Errno.EBUSY.code();
       if (running && environment.nanos() - asked < PAUSE.toNanos()) {
         environment.sleep(PAUSE);
@@ -161,10 +163,6 @@ final class OriginSearch {
   }
 
   private static Duration doubled(Duration time) {
-    return shorter(time.multipliedBy(2), LONGEST_WAIT);
-  }
-
-  private static Duration shorter(Duration one, Duration other) {
-    return one.compareTo(other) < 0 ? one : other;
+    return min(List.of(time.multipliedBy(2), LONGEST_WAIT));
   }
 }

@@ -13,6 +13,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.BucketRecord;
 import io.regionfs.proto.CacheCounts;
+import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheLimit;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginCall;
@@ -234,11 +235,8 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     // Thousands of calls may wait for an origin, so none takes heap before its bytes have come.
     Reply.Builder reply = Reply.newBuilder();
     ReadSink intoReply =
-        (address, length) -> {
-          byte[] bytes = new byte[length];
-          Memory.get(address, bytes, 0, length);
-          reply.setValue(UnsafeByteOperations.unsafeWrap(bytes));
-        };
+        (address, length) ->
+            reply.setValue(UnsafeByteOperations.unsafeWrap(Memory.bytes(address, length)));
     return read(file, range, intoReply).thenApply(done -> reply.build());
   }
 
@@ -270,40 +268,26 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     CacheRecord cache = new CacheTree(cached, top).record();
     LocalOrigin origin = originOf(top);
     String path = CacheTree.text(place.getPath());
-    return origin.submit(
-        () -> {
-          origin.read(cache, file, path, range, sink);
-          return Reply.getDefaultInstance();
-        });
+    return origin.submit(() -> origin.read(cache, file, path, range, sink));
   }
 
   private CompletableFuture<Reply> refresh(InodeId top, boolean begin) {
     CacheRecord cache = new CacheTree(cached, top).record();
     LocalOrigin origin = originOf(top);
-    if (!begin) {
-      return CompletableFuture.completedFuture(
-          Reply.newBuilder().setCacheImport(origin.importState()).build());
-    }
-    return origin.submit(
-        () -> {
-          origin.check(cache);
-          return Reply.newBuilder().setCacheImport(origin.beginImport(cache)).build();
-        });
+    CompletableFuture<CacheImport> state =
+        begin
+            ? origin.check(cache).thenApply(reached -> origin.beginImport(cache))
+            : CompletableFuture.completedFuture(origin.importState());
+    return state.thenApply(now -> Reply.newBuilder().setCacheImport(now).build());
   }
 
   private CompletableFuture<Reply> count(InodeId top) {
     CacheRecord cache = new CacheTree(cached, top).record();
     LocalOrigin origin = originOf(top);
     CacheCounts.Builder own = counts.apply(top).toBuilder().setLoadedBytes(origin.loadedBytes());
-    CompletableFuture<Reply> checked =
-        origin.submit(
-            () -> {
-              origin.check(cache);
-              return Reply.getDefaultInstance();
-            });
+    Reply ifLate = origin.isSlow(cache) ? Reply.getDefaultInstance() : NO_ANSWER;
     return environment
-        .completeAfter(
-            checked, PROBE, origin.isSlow(cache) ? Reply.getDefaultInstance() : NO_ANSWER)
+        .completeAfter(origin.check(cache), PROBE, ifLate)
         .exceptionally(OriginService::refusal)
         .thenApply(
             probe ->

@@ -118,10 +118,8 @@ final class RangeRead implements AutoCloseable {
   }
 
   private static long checksum(long address, int length) {
-    byte[] bytes = new byte[length];
-    Memory.get(address, bytes, 0, length);
     CRC32C sum = new CRC32C();
-    sum.update(bytes);
+    sum.update(Memory.bytes(address, length));
     return sum.getValue();
   }
 

@@ -28,11 +28,15 @@ final class Samples {
   }
 
   /** The samples of one file. */
-  interface OfFile {
-    boolean isKnown();
+  record OfFile(Samples all, InodeId file, NodeId adder) {
+    boolean isKnown() {
+      return all.has(file);
+    }
 
     /** As {@link Samples#offer}. May wait for another host. */
-    boolean offer(long sample);
+    boolean offer(long sample) {
+      return (isKnown() || all.others.offerAt(adder, file, sample)) && all.offer(file, sample);
+    }
   }
 
   void askBy(Question question) {
@@ -50,20 +54,5 @@ final class Samples {
 
   private synchronized boolean has(InodeId file) {
     return first.containsKey(file);
-  }
-
-  OfFile of(InodeId file, NodeId adder) {
-    return new OfFile() {
-      @Override
-      public boolean isKnown() {
-        return has(file);
-      }
-
-      @Override
-      public boolean offer(long sample) {
-        return (has(file) || others.offerAt(adder, file, sample))
-            && Samples.this.offer(file, sample);
-      }
-    };
   }
 }

@@ -95,10 +95,6 @@ final class TreeImport {
     void run() throws IOException, InterruptedException;
   }
 
-  private CacheImport state() {
-    return progress.state();
-  }
-
   @SuppressWarnings("FutureReturnValueIgnored") // finish() notes its own failure
   ImportProgress start() {
     walked.thenRun(this::finish);
@@ -377,13 +373,13 @@ final class TreeImport {
   private void finish() {
     try {
       try {
-        if (state().getFailed() == 0) {
+        if (progress.state().getFailed() == 0) {
           directories.widen();
         }
       } catch (IOException e) {
         failed("", String.valueOf(e.getMessage()));
       }
-      record(state());
+      record(progress.state());
     } catch (RuntimeException e) {
       stop("", e);
     }

@@ -128,6 +128,13 @@ public final class Memory {
     UNSAFE.copyMemory(null, address, to, Unsafe.ARRAY_BYTE_BASE_OFFSET + offset, length);
   }
 
+  /** The same to a new array. */
+  public static byte[] bytes(long address, int length) {
+    byte[] bytes = new byte[length];
+    get(address, bytes, 0, length);
+    return bytes;
+  }
+
   /** Copies an array into memory. */
   public static void put(long address, byte[] from, int offset, int length) {
     UNSAFE.copyMemory(from, Unsafe.ARRAY_BYTE_BASE_OFFSET + offset, null, address, length);

@@ -150,7 +150,7 @@ class OriginDirectoryTest {
       throws IOException {
     byte[] bytes = new byte[length];
     OriginRead range = OriginRead.newBuilder().setOffset(offset).setLength(length).build();
-    Samples.OfFile samples = new Samples().of(InodeId.ROOT, NodeId.NONE);
+    Samples.OfFile samples = new Samples.OfFile(new Samples(), InodeId.ROOT, NodeId.NONE);
     return origin.read(
             path, version, samples, range, (from, count) -> Memory.get(from, bytes, 0, count))
         ? ByteString.copyFrom(bytes)
