@@ -64,7 +64,6 @@ public final class CacheCalls {
             files.demanded());
       }
       case JOIN -> reply.addAllHolders(join(call.getJoin()));
-
       case WATCH -> audit.departures().watchedBy(new NodeId(call.getWatch()));
       case LEAVE -> audit.departures().left(new NodeId(call.getLeave()));
       case ANNOUNCE -> reply.setSameSession(files.peers().tracker().announce(call.getAnnounce()));

@@ -190,7 +190,7 @@ final class Fetch {
     }
     boolean interrupted = failure instanceof FsException e && e.errno() == Errno.EINTR;
     if (failure instanceof FsException e && !interrupted) {
-      replica.giveUp(piece, e, mayBePartlyLost(replica.file(), e));
+      files.cached().giveUp(replica, piece, e, mayBePartlyLost(replica.file(), e));
     }
     if (replica.isWhole() || replica.isEvicted()) {
       endIfIdle(files.environment().nanos());
@@ -222,7 +222,7 @@ final class Fetch {
   /** The threads are closed, so pieces that they have not begun never come. */
   void abandon() {
     FsException leaving = new FsException(Errno.EIO, "this node is leaving the cluster");
-    IntStream.range(0, replica.pieces())
+    IntStream.range(0, CachedReplica.piecesOf(replica.file()))
         .forEach(piece -> replica.arrivalOf(piece).completeExceptionally(leaving));
   }
 }

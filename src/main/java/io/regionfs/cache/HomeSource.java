@@ -8,6 +8,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.CachedAt;
+import io.regionfs.rpc.Payload;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -31,16 +32,15 @@ final class HomeSource implements PieceSource.Last {
   }
 
   @Override
-  public SmallRead joinAndRead(long number, TransferBuffer buffer) {
+  public SmallRead joinAndRead(long number, Payload bytes) {
     if (file.layout().hasSeveralParts()
         || files.isOnlyPrimary(file)
         || peers.isSilent(file.home())
         || !isQuick()) {
-      return PieceSource.Last.super.joinAndRead(number, buffer);
+      return PieceSource.Last.super.joinAndRead(number, bytes);
     }
-    SmallRead read =
-        peers.regions().joinAndReadSmall(file, peers.own(file.inode(), number), buffer.address());
-    files.counts().sourceBytes().add(read.arrived() ? file.size() : 0);
+    SmallRead read = peers.regions().joinAndReadSmall(file, peers.own(file.inode(), number), bytes);
+    files.cached().counts().sourceBytes().add(read.arrived() ? file.size() : 0);
     return new SmallRead(read.arrived(), peers.others(read.holders()));
   }
 
@@ -49,7 +49,7 @@ final class HomeSource implements PieceSource.Last {
     int length = range.length();
     byte[] all =
         Upstream.isAllOfSmall(file, length) && !file.layout().hasSeveralParts()
-            ? files.regions().readSmall(List.of(file.inode()), file.home()).get(file.inode())
+            ? files.host().regions().readSmall(List.of(file.inode()), file.home()).get(file.inode())
             : null;
     if (all != null && all.length == length) {
       Memory.put(buffer.address(), all, 0, length);
@@ -71,7 +71,7 @@ final class HomeSource implements PieceSource.Last {
     if (known != null) {
       return known;
     }
-    Region opened = files.regions().open(file.inode(), file.layout(), false);
+    Region opened = files.host().regions().open(file.inode(), file.layout(), false);
     known = region.compareAndExchange(null, opened);
     if (known == null) {
       return opened;

@@ -1,10 +1,9 @@
 package io.regionfs.cache;
 
-import io.regionfs.data.TransferBuffer;
-import java.util.concurrent.RejectedExecutionException;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.SmallRead;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
@@ -13,9 +12,14 @@ import io.regionfs.rpc.Payload;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.store.CachedReplicas;
 import io.regionfs.store.PieceClaim;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * use by many threads.
  */
 final class KeeperReads {
-  /** Further open files are fetched for each read, so that calls find memory for their payloads. */
+  /** So that calls find memory for their payloads. */
   private static final int MOST_HELD = 128;
 
   /** Further replicas are filled by the threads that read them. */
@@ -37,8 +41,11 @@ final class KeeperReads {
 
   private final SealedFiles files;
   private final CachedReplicas cached;
-  private final AtomicInteger holding = new AtomicInteger();
   private final AtomicInteger filling = new AtomicInteger();
+
+  /** The fetched bytes of open files. The oldest go first: a mapping may never read them. */
+  @GuardedBy("this")
+  private final Map<Reader, Bytes> held = new LinkedHashMap<>();
 
   KeeperReads(SealedFiles files, CachedReplicas cached) {
     this.files = files;
@@ -51,13 +58,41 @@ final class KeeperReads {
     return whole ? new Reader(file, upstream) : null;
   }
 
+  /** The caller closes the result. */
+  private synchronized @Nullable Bytes heldBy(Reader reader) {
+    Bytes bytes = held.get(reader);
+    return bytes == null ? null : bytes.share();
+  }
+
+  /** Holds the bytes until as many have been read as the file has. */
+  private synchronized void onRead(Reader reader, Bytes bytes, int length) {
+    bytes.unread -= length;
+    if (bytes.unread <= 0) {
+      drop(reader);
+    } else if (!held.containsKey(reader)) {
+      held.put(reader, bytes.share());
+    }
+    if (held.size() > MOST_HELD) {
+      drop(held.keySet().iterator().next());
+    }
+  }
+
+  private synchronized void drop(Reader reader) {
+    Bytes bytes = held.remove(reader);
+    if (bytes != null) {
+      bytes.close();
+    }
+  }
+
   /** All bytes of a file. Each of its users closes it, and the last one frees them. */
   private static final class Bytes implements TransferBuffer {
     final Payload payload;
     private final AtomicInteger users = new AtomicInteger(1);
+    int unread;
 
     Bytes(Attributes file) {
-      payload = new Payload((int) file.size());
+      unread = (int) file.size();
+      payload = new Payload(unread);
     }
 
     Bytes share() {
@@ -92,16 +127,6 @@ final class KeeperReads {
     /** The kernel sends several reads at once, which are to share one call. */
     private final Lock fetching = files.environment().newLock();
 
-    /** Stays until as many bytes have been read as the file has. */
-    @GuardedBy("this")
-    private @Nullable Bytes held;
-
-    @GuardedBy("this")
-    private long unread;
-
-    @GuardedBy("this")
-    private boolean closed;
-
     private Reader(Attributes file, Upstream upstream) {
       this.file = file;
       this.upstream = upstream;
@@ -124,15 +149,7 @@ final class KeeperReads {
       if (keeper.equals(peers.self())) {
         return false;
       }
-      if (holding.get() < MOST_HELD || !has(keeper)) {
-        lock();
-        try {
-          Bytes bytes = useHeld(0);
-          (bytes != null ? bytes : hold(fetchAt(keeper), 0)).close();
-        } finally {
-          fetching.unlock();
-        }
-      }
+      Objects.requireNonNull(tryUse(0, () -> fetchAt(keeper))).close();
       return true;
     }
 
@@ -164,37 +181,46 @@ final class KeeperReads {
      * @param pages whether the sink fills the kernel's pages
      */
     boolean tryRead(long offset, int length, ReadSink sink, boolean pages) {
-      Bytes bytes;
-      lock();
-      try {
-        bytes = useHeld(length);
-        if (bytes == null && cached.find(file.inode()) == null) {
-          bytes = file.hasOrigin() ? tryFetchAtKeeper() : tryFetchSealed(offset, length, pages);
-          bytes = bytes == null ? null : hold(bytes, length);
+      try (Bytes bytes = tryUse(length, () -> tryFetch(pages))) {
+        if (bytes != null) {
+          sink.accept(bytes.address() + offset, length);
         }
-      } finally {
-        fetching.unlock();
-      }
-      try (Bytes found = bytes) {
-        if (found != null) {
-          sink.accept(found.address() + offset, length);
-        }
-        return found != null;
+        return bytes != null;
       }
     }
 
-    private @Nullable Bytes tryFetchAtKeeper() {
+    /** The held bytes, or else fetched ones, for a read of this length. The caller closes them. */
+    private @Nullable Bytes tryUse(int length, Supplier<@Nullable Bytes> fetch) {
+      try {
+        fetching.lockInterruptibly();
+      } catch (InterruptedException e) {
+        throw SealedFiles.interrupted(file.inode(), e);
+      }
+      try {
+        Bytes bytes = heldBy(this);
+        bytes = bytes != null ? bytes : fetch.get();
+        if (bytes != null) {
+          onRead(this, bytes, length);
+        }
+        return bytes;
+      } finally {
+        fetching.unlock();
+      }
+    }
+
+    private @Nullable Bytes tryFetch(boolean pages) {
+      if (cached.find(file.inode()) != null) {
+        return null;
+      }
+      if (!file.hasOrigin()) {
+        return tryFetchSealed(pages);
+      }
       NodeId keeper = peers.keeperOf(file, 0);
       return keeper.equals(peers.self()) ? null : fetchAt(keeper);
     }
 
-    private @Nullable Bytes tryFetchSealed(long offset, int length, boolean pages) {
-      NodeId home = file.home();
-      if (home.equals(peers.self()) || peers.isSilent(home) || !peers.living().contains(home)) {
-        return null;
-      }
-      files.admission().onRead(file, offset, length);
-      CachedReplica own = cached.find(file.inode());
+    private @Nullable Bytes tryFetchSealed(boolean pages) {
+      CachedReplica own = admit();
       if (own == null) {
         return tryJoin(0);
       }
@@ -209,21 +235,26 @@ final class KeeperReads {
         if (bytes == null) {
           own.giveBack(0).complete(null);
         } else {
-          fill(own, bytes.share(), length, pages);
+          fill(own, bytes.share(), pages);
         }
       }
+    }
+
+    /** All of the file comes anyway, so its replica wastes nothing. */
+    private @Nullable CachedReplica admit() {
+      return files.admit(PieceClaim.needed(file, 0, 0));
     }
 
     /**
      * Ends the claim, and closes the bytes. Filling takes as long as the call did, so the kernel
      * does not wait for it.
      */
-    private void fill(CachedReplica own, Bytes bytes, int read, boolean pages) {
+    private void fill(CachedReplica own, Bytes bytes, boolean pages) {
       Runnable fill =
           () -> {
             try (bytes) {
               own.fill(0, arrived -> {}, store -> store.accept(bytes));
-              cached.onRead(own, 0, read);
+              cached.onRead(own, 0, bytes.capacity());
             } finally {
               filling.decrementAndGet();
               own.giveBack(0).complete(null);
@@ -250,16 +281,12 @@ final class KeeperReads {
      */
     private @Nullable Bytes tryJoin(long number) {
       try (Bytes bytes = new Bytes(file)) {
-        CachedAt link = peers.own(file.inode(), number);
-        SmallRead read = peers.regions().joinAndReadSmall(file, link, bytes.payload);
-        if (read.arrived()) {
-          cached.counts().sourceBytes().add(file.size());
-          return bytes.share();
-        }
-        List<CachedAt> before = peers.others(read.holders());
-        return !before.isEmpty() && tryCopyAt(new NodeId(before.get(0).getNode()), bytes)
-            ? bytes.share()
-            : null;
+        SmallRead read = upstream.last().joinAndRead(number, bytes.payload);
+        List<CachedAt> before = read.holders();
+        boolean arrived =
+            read.arrived()
+                || (!before.isEmpty() && tryCopyAt(new NodeId(before.get(0).getNode()), bytes));
+        return arrived ? bytes.share() : null;
       }
     }
 
@@ -282,57 +309,16 @@ final class KeeperReads {
 
     /** The keeper is silent, or has no room. */
     private void keepInstead(Bytes bytes) {
-      CachedReplica replica = files.admit(PieceClaim.of(file, 0, PieceClaim.Reason.NEEDED));
-      if (replica != null) {
-        replica.put(0, bytes.address());
-        cached.onLoadFromOrigin(replica, 0);
-        var unused = peers.join(file, replica.number(), 0, false);
+      CachedReplica own = admit();
+      if (own != null && own.claim(0, 1) > 0) {
+        cached.onLoadFromOrigin(own, 0);
+        fill(own, bytes.share(), false);
+        var unused = peers.join(file, own.number(), 0, false);
       }
     }
 
-    private void lock() {
-      try {
-        fetching.lockInterruptibly();
-      } catch (InterruptedException e) {
-        throw SealedFiles.interrupted(file.inode(), e);
-      }
-    }
-
-    /** Keeps fetched bytes for the reads after one of this length, if there is room. */
-    private synchronized Bytes hold(Bytes bytes, int length) {
-      assert held == null;
-      unread = file.size() - length;
-      if (unread > 0 && !closed && holding.get() < MOST_HELD) {
-        holding.incrementAndGet();
-        held = bytes.share();
-      }
-      return bytes;
-    }
-
-    /** The caller closes the result. */
-    private synchronized @Nullable Bytes useHeld(int length) {
-      Bytes bytes = held == null ? null : held.share();
-      if (bytes != null) {
-        unread -= length;
-        if (unread <= 0) {
-          dropHeld();
-        }
-      }
-      return bytes;
-    }
-
-    @GuardedBy("this")
-    private void dropHeld() {
-      if (held != null) {
-        held.close();
-        held = null;
-        holding.decrementAndGet();
-      }
-    }
-
-    synchronized void close() {
-      closed = true;
-      dropHeld();
+    void close() {
+      drop(this);
     }
   }
 }

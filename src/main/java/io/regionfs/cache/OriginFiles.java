@@ -4,10 +4,8 @@ import static java.util.stream.Collectors.toMap;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import io.regionfs.data.OriginRegion;
 import io.regionfs.data.Origins;
 import io.regionfs.data.Region;
-import io.regionfs.data.TransferBuffer;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -46,7 +44,6 @@ import org.jspecify.annotations.Nullable;
  * which saves a transfer and a replica. Safe for use by many threads.
  */
 public final class OriginFiles {
-
   /** How long an open of a file that is partly in memory waits for the origin. */
   private static final Duration CHECK = Duration.ofSeconds(1);
 
@@ -68,38 +65,16 @@ public final class OriginFiles {
 
   OriginFiles(SealedFiles.Host host, SealedFiles files) {
     this.environment = host.environment();
-
     this.origins = host.origins();
     this.metadata = host.metadata();
     this.cached = host.memory().cached();
     this.files = files;
   }
 
-  Region region(Attributes file) {
-    return new OriginRegion(file, origins);
-  }
-
   /** How long a read of the file may wait for peers and its origin together. */
   long patienceNanos(Attributes file) {
     Duration timeout = file.hasOrigin() ? origins.timeout() : null;
     return timeout == null ? Long.MAX_VALUE : timeout.toNanos();
-  }
-
-  /**
-   * Reads from the origin to the start of the buffer.
-   *
-   * @param since when the wait for these bytes began, by {@link Environment#nanos}
-   */
-  void read(InodeId file, Origins.Range range, TransferBuffer buffer, long since) {
-    long now = environment.nanos();
-    origins.read(file, range, buffer.address(), Duration.ofNanos(now - since));
-    if (range.offset() == 0) { // later bytes may come from an earlier request
-      versions.onConfirmed(file, now);
-    }
-    CachedReplica replica = cached.find(file);
-    if (replica != null) {
-      cached.onLoadFromOrigin(replica, CachedReplica.pieceAt(range.offset()));
-    }
   }
 
   ConfirmedVersions versions() {
@@ -132,12 +107,6 @@ public final class OriginFiles {
     }
   }
 
-  /** Whether the keeper is asked only who has a file, and begins no replica for this host. */
-  boolean loadsItself(InodeId file) {
-    CachedReplica replica = cached.find(file);
-    return replica != null && replica.isOfWholePrefetch();
-  }
-
   /** Whether this host loads the piece from an origin for the cluster. */
   boolean keeps(Attributes file, int piece) {
     return file.hasOrigin() && files.peers().keeperOf(file, piece).equals(files.peers().self());
@@ -154,10 +123,6 @@ public final class OriginFiles {
         keeps(file, piece)
             && (peers.isSpread(file) || !peers.tracker().knowsOther(file.inode(), peers.self()));
     return new CachedReplica.OfCache(top, !first);
-  }
-
-  boolean isBucket(InodeId top) {
-    return origins.isBucket(top);
   }
 
   /** Null if the file has a home. */
@@ -181,16 +146,14 @@ public final class OriginFiles {
     if (!file.hasOrigin() || file.size() == 0) {
       throw new FsException(Errno.EINVAL, "file " + inode + " has no bytes at an origin");
     }
+    long ticket = load.getTicket();
     Tracker tracker = files.peers().tracker();
     CachedReplica own =
-        files.admit(
-            load.getTicket() == 0
-                ? PieceClaim.none(file)
-                : PieceClaim.prefetch(file, load.getTicket()));
+        files.admit(ticket == 0 ? PieceClaim.none(file) : PieceClaim.prefetch(file, ticket));
     if (own != null) {
-      if (load.getTicket() != 0 && !keeps(file, 0)) {
+      if (ticket != 0 && !keeps(file, 0)) {
         // It has spilled over from its keeper, so it is no duplicate.
-        for (int piece = 0; piece < own.pieces(); piece++) {
+        for (int piece = 0; piece < CachedReplica.piecesOf(file); piece++) {
           cached.onLoadFromOrigin(own, piece);
         }
       }
@@ -238,7 +201,7 @@ public final class OriginFiles {
   /** Reads at most a piece for a program without a mount. */
   public ByteString read(Attributes file, OriginRead range) {
     byte[] bytes = new byte[range.getLength()];
-    try (Region region = new SealedRegion(files, cached, file)) {
+    try (Region region = files.open(file)) {
       if (range.getOpens()) {
         region.prepare(false);
       }

@@ -1,10 +1,13 @@
 package io.regionfs.cache;
 
+import io.regionfs.data.OriginRegion;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.proto.CachedAt;
+import io.regionfs.store.CachedReplica;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -25,17 +28,29 @@ final class OriginSource implements PieceSource.Last {
 
   @Override
   public List<CachedAt> join(long number) {
-    boolean keeperLoads = number == 0 || !files.origins().loadsItself(file.inode());
+    CachedReplica own = number == 0 ? null : files.cached().find(file.inode());
+    boolean keeperLoads = own == null || !own.isOfWholePrefetch();
     return files.peers().join(file, number, ticket, keeperLoads);
   }
 
   @Override
   public boolean read(Range range, TransferBuffer buffer, long since) {
+    long now = files.environment().nanos();
     reading.incrementAndGet();
     try {
-      files.origins().read(file.inode(), range, buffer, since);
+      files
+          .host()
+          .origins()
+          .read(file.inode(), range, buffer.address(), Duration.ofNanos(now - since));
     } finally {
       reading.decrementAndGet();
+    }
+    if (range.offset() == 0) { // later bytes may come from an earlier request
+      files.origins().versions().onConfirmed(file.inode(), now);
+    }
+    CachedReplica own = files.cached().find(file.inode());
+    if (own != null) {
+      files.cached().onLoadFromOrigin(own, CachedReplica.pieceAt(range.offset()));
     }
     if (ticket == 0 && !missed.getAndSet(true)) {
       files.origins().missed(file.inode());
@@ -59,6 +74,6 @@ final class OriginSource implements PieceSource.Last {
 
   @Override
   public Region region() {
-    return files.origins().region(file);
+    return new OriginRegion(file, files.host().origins());
   }
 }

@@ -57,12 +57,16 @@ final class PieceAdmission {
 
   /**
    * A program opens a file that has an origin. The window of a file just read whole goes on here.
+   *
+   * @param paged whether the kernel has read the file before, and so may not read it now
    */
-  void onOpen(Attributes file) {
+  void onOpen(Attributes file, boolean paged) {
     if (hasBatches(file)) {
       readAhead(file, 0, history.takeReadWholeSince(now() - READING_NANOS), false);
     }
-    admitStart(file);
+    if (!paged) {
+      admitStart(file);
+    }
   }
 
   private long now() {
@@ -119,7 +123,7 @@ final class PieceAdmission {
         relay(file, piece, end);
       }
     } else if (ticket != 0) {
-      var unused = files.admit(PieceClaim.prefetch(file, piece, ticket));
+      var unused = files.admit(PieceClaim.needed(file, piece, ticket));
     } else if (allOfPiece) {
       if (end > piece + 1 && !isAdmitted(file, piece)) {
         admit(file, piece, end, Reason.NEEDED);

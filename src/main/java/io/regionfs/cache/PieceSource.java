@@ -5,6 +5,7 @@ import io.regionfs.data.Region;
 import io.regionfs.data.SmallRead;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.proto.CachedAt;
+import io.regionfs.rpc.Payload;
 import java.util.List;
 
 /**
@@ -26,7 +27,7 @@ interface PieceSource {
     List<CachedAt> join(long number);
 
     /** As {@link #join}, if the same call can bring a small file that no peer has. */
-    default SmallRead joinAndRead(long number, TransferBuffer buffer) {
+    default SmallRead joinAndRead(long number, Payload bytes) {
       return new SmallRead(false, List.of());
     }
 

@@ -263,7 +263,7 @@ final class Prefetches implements AutoCloseable {
           piece += FetchQueue.ORIGIN_STREAMS) {
         requireAsked();
         if (upstream.awaitPeer(piece) == null
-            && !loadHere(PieceClaim.prefetch(file, piece, ticket))) {
+            && !loadHere(PieceClaim.needed(file, piece, ticket))) {
           throw noRoom();
         }
       }

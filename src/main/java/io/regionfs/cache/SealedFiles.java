@@ -52,12 +52,10 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   /** After this time without a read, a fetch ends and forgets its peers. */
   private static final Duration IDLE = Duration.ofSeconds(10);
 
+  private final Host host;
   private final Environment environment;
-  private final LentMemory memory;
   private final CachedReplicas cached;
-  private final Regions regions;
   private final Peers peers;
-  private final boolean lends;
   private final IdleBuffers buffers;
 
   /**
@@ -106,10 +104,8 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
   public SealedFiles(Host host) {
     this.environment = host.environment();
-    this.memory = host.memory;
-    this.cached = memory.cached();
-    this.regions = host.regions;
-    this.lends = host.lends;
+    this.host = host;
+    this.cached = host.memory.cached();
     this.peers = new Peers(environment, host.self, host.metadata, host.peers, this::queueOf);
     int threads = Math.max(LEAST_THREADS, environment.processors());
     queues.put(HOMES, FetchQueue.ofHomes(environment, threads));
@@ -125,7 +121,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     this.calls = new CacheCalls(this, cached, audit, prefetches);
     host.metadata.whenNodesChange(audit::onNodesChanged);
     cached.whenEvicted(audit::onEvicted);
-    memory.whenRemoved(peers.tracker()::onRegionRemoved);
+    host.memory.whenRemoved(peers.tracker()::onRegionRemoved);
   }
 
   public CacheCalls calls() {
@@ -164,33 +160,29 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     if (known != null) {
       return known;
     }
-    boolean bucket = origins.isBucket(top);
+    boolean bucket = host.origins.isBucket(top);
     return queues.computeIfAbsent(top, key -> FetchQueue.ofCache(environment, bucket));
-  }
-
-  KeeperReads keeperReads() {
-    return keeperReads;
   }
 
   Peers peers() {
     return peers;
   }
 
-  CachedReplicas.Counts counts() {
-    return cached.counts();
+  CachedReplicas cached() {
+    return cached;
   }
 
   @Override
   @MustBeClosed
   public Region open(Attributes file) {
     return needsNoReplica(file)
-        ? regions.open(file.inode(), file.layout(), false)
-        : new SealedRegion(this, cached, file);
+        ? host.regions.open(file.inode(), file.layout(), false)
+        : new SealedRegion(this, keeperReads, file);
   }
 
   /** Whether this host has a region with all of the file, which programs use as they would one. */
   boolean needsNoReplica(Attributes file) {
-    LentRegion region = isOnlyPrimary(file) ? memory.findOrNull(file.inode()) : null;
+    LentRegion region = isOnlyPrimary(file) ? host.memory.findOrNull(file.inode()) : null;
     try {
       return region != null && region.mayPassThrough();
     } catch (FsException e) {
@@ -205,13 +197,13 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     return file.home().equals(peers.self()) && !file.layout().hasSeveralParts();
   }
 
-  Regions regions() {
-    return regions;
+  Host host() {
+    return host;
   }
 
   /** As {@link CachedReplicas#admit}. The bytes come when the {@link Fetch} is asked. */
   @Nullable CachedReplica admit(PieceClaim claim) {
-    if (!lends || memory.isDraining()) {
+    if (!host.lends || host.memory.isDraining()) {
       return null;
     }
     CachedReplica replica = cached.admit(claim, origins.describe(claim.file(), claim.first()));

@@ -35,14 +35,14 @@ final class SealedRegion extends ReadOnlyRegion {
   private volatile boolean paged;
   private volatile boolean closed;
 
-  SealedRegion(SealedFiles files, CachedReplicas cached, Attributes file) {
+  SealedRegion(SealedFiles files, KeeperReads smallFiles, Attributes file) {
     super(file);
     this.files = files;
-    this.cached = cached;
+    this.cached = files.cached();
     this.file = file;
     this.own = new OwnCopy(files, cached, file);
     this.upstream = new Upstream(files, file, 0, 0);
-    this.atKeeper = files.keeperReads().open(file, upstream);
+    this.atKeeper = smallFiles.open(file, upstream);
     CachedReplica replica = cached.find(file.inode());
     if (replica != null) {
       cached.onOpened(replica);
@@ -92,7 +92,7 @@ final class SealedRegion extends ReadOnlyRegion {
   public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
     int count = readable(offset, length, staging);
     read(offset, count, staging, sink, true);
-    if (size() >= CachedReplica.PIECE_BYTES) {
+    if (file.size() >= CachedReplica.PIECE_BYTES) {
       paged = true;
       cached.onPaged(file, offset, count);
       if (closed) { // the kernel has had its answer
@@ -104,19 +104,19 @@ final class SealedRegion extends ReadOnlyRegion {
   @Override
   public void prepare(boolean warm) {
     CachedReplica replica = cached.find(file.inode());
-    if (size() > 0 && (replica == null || !replica.isWhole())) {
+    if (file.size() > 0 && (replica == null || !replica.isWhole())) {
       countMiss();
       if (atKeeper == null || replica != null || !atKeeper.tryPrepare(warm)) {
-        checkVersion();
+        checkVersion(warm);
       }
     }
     files.origins().opened(file.inode());
   }
 
   /** Unless some host has all of this version, the open has to notice a change at the origin. */
-  private void checkVersion() {
+  private void checkVersion(boolean warm) {
     long start = files.environment().nanos();
-    files.admission().onOpen(file);
+    files.admission().onOpen(file, warm);
     CachedReplica before = cached.find(file.inode());
     boolean loadsNow = before != null && before.awaits(0);
     CachedReplica replica = own.fetched(0);
@@ -129,10 +129,6 @@ final class SealedRegion extends ReadOnlyRegion {
     } else if (peer == null ? !(loadsNow && files.origins().keeps(file, 0)) : !peer.isWhole()) {
       files.origins().checkVersionIfReachable(file.inode(), start);
     }
-  }
-
-  private long size() {
-    return file.size();
   }
 
   private void countMiss() {
@@ -149,18 +145,18 @@ final class SealedRegion extends ReadOnlyRegion {
 
   @Override
   public long seek(long offset, boolean hole) {
-    if (offset >= size()) {
+    if (offset >= file.size()) {
       throw new FsException(Errno.ENXIO, "nothing to be found from " + offset);
     }
-    if (file.allocatedBytes() >= size()) {
-      return hole ? size() : offset;
+    if (file.allocatedBytes() >= file.size()) {
+      return hole ? file.size() : offset;
     }
-    return upstream.source().seek(offset, hole);
+    return upstream.last().region().seek(offset, hole);
   }
 
   @Override
   public void setModified(Instant mtime) {
-    upstream.source().setModified(mtime);
+    upstream.last().region().setModified(mtime);
   }
 
   @Override

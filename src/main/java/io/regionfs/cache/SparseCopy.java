@@ -1,5 +1,6 @@
 package io.regionfs.cache;
 
+import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
@@ -20,7 +21,6 @@ import java.util.List;
  * of zeros are left out first, and then as many of them get memory as the file had.
  */
 final class SparseCopy {
-
   private record Zeros(long offset, long length) {}
 
   private final Region target;
@@ -37,13 +37,14 @@ final class SparseCopy {
   static void copy(CachedReplica replica, Attributes file, Region target, Regions regions) {
     SparseCopy copy = new SparseCopy(target);
     try (TransferBuffer buffer = regions.newBuffer(replica.lengthOf(0))) {
-      for (int piece = 0; piece < replica.pieces(); piece++) {
+      for (int piece = 0; piece < CachedReplica.piecesOf(replica.file()); piece++) {
         long offset = CachedReplica.startOf(piece);
+        int length = replica.lengthOf(piece);
         if (Thread.currentThread().isInterrupted()
-            || !replica.read(offset, replica.lengthOf(piece), buffer)) {
+            || !replica.lend(offset, length, buffer, ReadSink.into(buffer, length))) {
           throw new FsException(Errno.ESTALE, "the cached copy is gone");
         }
-        copy.writeData(offset, buffer, replica.lengthOf(piece));
+        copy.writeData(offset, buffer, length);
       }
     }
     target.extend(file.size());

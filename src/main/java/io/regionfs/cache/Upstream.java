@@ -2,14 +2,15 @@ package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.data.Origins.Range;
-import io.regionfs.data.Region;
 import io.regionfs.data.SmallRead;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
+import io.regionfs.posix.Memory;
 import io.regionfs.proto.CachedAt;
+import io.regionfs.rpc.Payload;
 import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
 import java.util.ArrayList;
@@ -88,18 +89,21 @@ final class Upstream implements AutoCloseable {
   boolean read(Range range, TransferBuffer buffer, boolean atLast) {
     long start = environment.nanos();
     if (isAllOfSmall(file, range.length()) && !candidates.containsKey(CHAIN)) {
-      SmallRead read = last.joinAndRead(number, buffer);
-      if (read.arrived()) {
-        return true;
+      try (Payload bytes = new Payload(range.length())) {
+        SmallRead read = last.joinAndRead(number, bytes);
+        if (read.arrived()) {
+          Memory.copy(bytes.address(), buffer.address(), range.length());
+          return true;
+        }
+        joined(read.holders());
       }
-      joined(read.holders());
     }
     if (!atLast && readPeers(range, buffer, start)) {
       return false;
     }
     try {
       boolean read = last.read(range, buffer, start);
-      files.counts().sourceBytes().add(range.length());
+      files.cached().counts().sourceBytes().add(range.length());
       return read;
     } catch (FsException e) {
       if (e.errno() == Errno.EIO
@@ -143,7 +147,7 @@ final class Upstream implements AutoCloseable {
             : MOST_ASKED_FOR_LESS;
     for (PeerCopy peer : candidates(piece)) {
       if (!peer.hasFailed() && peer.read(range, buffer, start)) {
-        files.counts().peerBytes().add(length);
+        files.cached().counts().peerBytes().add(length);
         return true;
       }
       if (!peer.hasFailed() && --left == 0 && last.isQuick()) {
@@ -235,9 +239,8 @@ final class Upstream implements AutoCloseable {
         && known.bestFirst.stream().allMatch(PeerCopy::hasFailed);
   }
 
-  /** As {@link PieceSource.Last#region}. */
-  Region source() {
-    return last.region();
+  PieceSource.Last last() {
+    return last;
   }
 
   @Override

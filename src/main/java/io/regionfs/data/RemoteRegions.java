@@ -310,17 +310,6 @@ public final class RemoteRegions implements Regions {
     return smallFiles.read(file.home(), ask, bytes);
   }
 
-  /** The same to an address. */
-  public SmallRead joinAndReadSmall(Attributes file, CachedAt own, long address) {
-    try (Payload bytes = new Payload((int) file.size())) {
-      SmallRead read = joinAndReadSmall(file, own, bytes);
-      if (read.arrived()) {
-        Memory.copy(bytes.address(), address, file.size());
-      }
-      return read;
-    }
-  }
-
   @Override
   public boolean askToRestore(InodeId inode, NodeId host) {
     return askCache(host, CacheCall.newBuilder().setRestore(list(List.of(inode)))).getInodesCount()

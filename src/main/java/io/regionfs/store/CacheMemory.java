@@ -40,13 +40,11 @@ final class CacheMemory implements AutoCloseable {
       if (own == null) {
         files.makeDirectory();
       }
-
       slots = SlotTable.open(directory.resolve(MemoryDirectory.SLOTS), fabric);
     } catch (IOException e) {
       discard();
       throw e;
     }
-
     context =
         new RegionContext(
             host.environment(),

@@ -18,6 +18,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,10 +31,9 @@ public final class CachedReplica {
   public static final int PIECE_BYTES = (int) Pages.HUGE_BYTES;
 
   private final CachedReplicas owner;
-  private final LentRegion region;
+  final LentRegion region;
   private final PieceMemory memory;
   private final long number;
-  private final int pieces;
   private volatile Attributes file;
 
   @GuardedBy("this")
@@ -60,8 +60,8 @@ public final class CachedReplica {
   private volatile boolean evicted;
 
   private volatile boolean lastCopy;
-  private volatile boolean linked;
-  private volatile @Nullable FsException failure;
+  volatile boolean linked;
+  volatile @Nullable FsException failure;
 
   /** Of the latest prefetch that has asked for it; 0: none has. */
   private volatile long ticket;
@@ -81,12 +81,11 @@ public final class CachedReplica {
   CachedReplica(
       CachedReplicas owner, Attributes file, @Nullable OfCache cached, LentRegion region) {
     this.cache = cached == null ? null : cached.top;
-    this.memory = region.keepPieces();
+    this.memory = region.keepPieces(owner.fabric);
     this.owner = owner;
     this.file = file;
     this.region = region;
     this.number = region.slot().copyNumber();
-    this.pieces = piecesOf(file);
   }
 
   public static int piecesOf(Attributes file) {
@@ -109,10 +108,6 @@ public final class CachedReplica {
     return (int) Math.min(PIECE_BYTES, file.size() - startOf(piece));
   }
 
-  public int pieces() {
-    return pieces;
-  }
-
   /** The file as it was seen last. Its size is final, its layout may be old. */
   public Attributes file() {
     return file;
@@ -129,10 +124,6 @@ public final class CachedReplica {
   /** Tells this replica from earlier and later ones of the file, which may have other pieces. */
   public long number() {
     return number;
-  }
-
-  LentRegion region() {
-    return region;
   }
 
   /** The memory of its present and awaited pieces. */
@@ -177,12 +168,7 @@ public final class CachedReplica {
   }
 
   public boolean hasRange(long offset, int length) {
-    for (int piece = pieceAt(offset); startOf(piece) < offset + length; piece++) {
-      if (!has(piece)) {
-        return false;
-      }
-    }
-    return true;
+    return IntStream.rangeClosed(pieceAt(offset), pieceAt(offset + length - 1)).allMatch(this::has);
   }
 
   /** Whether the piece has room, but no bytes yet. */
@@ -256,27 +242,6 @@ public final class CachedReplica {
     return arrival;
   }
 
-  /** Claims and stores the only piece of a small file, unless another thread is at that. */
-  public void put(int index, long address) {
-    assert file.size() < PIECE_BYTES;
-    if (claim(index, index + 1) > index) {
-      try {
-        create(claimed(index), address);
-      } finally {
-        giveBack(index).complete(null);
-      }
-    }
-  }
-
-  private void create(CachedPiece piece, long address) {
-    try {
-      memory.create(address, lengthOf(0), piece);
-      onStored(piece);
-    } catch (FsException e) {
-      owner.failed(this, e);
-    }
-  }
-
   /**
    * Has the source write a claimed piece, unless that is evicted. The source's failure is passed
    * on. If the machine has no memory, the replica is evicted instead.
@@ -294,10 +259,8 @@ public final class CachedReplica {
           atSource[0] = false;
         };
     try {
-      if (awaits(index) && file.size() < PIECE_BYTES) {
-        buffers.accept(read.andThen(buffer -> create(piece, buffer.address())));
-      } else if (awaits(index)) {
-        memory.fill(piece, owner.fabric(), read, buffers);
+      if (awaits(index)) {
+        memory.fill(piece, read, buffers);
         onStored(piece);
       }
     } catch (FsException e) {
@@ -313,15 +276,6 @@ public final class CachedReplica {
       piece.moveTo(State.PRESENT);
       presentBytes += lengthOf(piece.index);
     }
-  }
-
-  /**
-   * Copies a range within one piece to the start of the buffer.
-   *
-   * @return false if the piece is not present
-   */
-  public boolean read(long offset, int length, TransferBuffer buffer) {
-    return lend(offset, length, buffer, ReadSink.into(buffer, length));
   }
 
   /**
@@ -357,9 +311,8 @@ public final class CachedReplica {
         if (!lent[0] && (region.hasLostFile() || evicted)) {
           return false;
         }
-        if (lent[0]
-            || !maps
-            || e.errno() != Errno.ENOMEM) { // or ulimit -v allows no further mapping
+        boolean lacksAddresses = maps && e.errno() == Errno.ENOMEM; // as under ulimit -v
+        if (lent[0] || !lacksAddresses) {
           throw e;
         }
       }
@@ -420,10 +373,6 @@ public final class CachedReplica {
     target.link(region);
   }
 
-  boolean isLinked() {
-    return linked;
-  }
-
   boolean isHeld() {
     return !evicted && (lastCopy || passing > 0 || isUsedByKernel());
   }
@@ -431,28 +380,6 @@ public final class CachedReplica {
   /** The top directory of the file's cache; null if the file has a home. */
   public @Nullable InodeId cache() {
     return cache;
-  }
-
-  public void evictIfEmpty() {
-    if (presentBytes == 0) {
-      boolean unused = owner.evict(this);
-    }
-  }
-
-  /**
-   * A piece cannot be fetched, and is not to displace what is cached.
-   *
-   * @param alone whether others may still come. Its eviction then costs credit, which bounds
-   *     further attempts
-   */
-  public void giveUp(int index, FsException why, boolean alone) {
-    failure = why;
-    CachedPiece piece = piece(index);
-    if (!alone) {
-      evictIfEmpty();
-    } else if (piece != null) {
-      owner.evict(piece);
-    }
   }
 
   /** Why a piece was given up since the latest prefetch began; null if none was. */

@@ -51,10 +51,11 @@ public final class CachedReplicas implements AutoCloseable {
   private static final long RENEWAL_NANOS = 20_000;
 
   private final LentMemoryOptions options;
-  private final Fabric fabric;
+  final Fabric fabric;
   private final RegionContext host;
 
-  private final Counts counts = new Counts();
+  private final Counts counts =
+      new Counts(new LongAdder(), new LongAdder(), new LongAdder(), new LongAdder());
   private final FetchCredit credit = new FetchCredit();
   private final LongAdder evictions = new LongAdder();
   private final Map<InodeId, CachedReplica> replicas = new ConcurrentHashMap<>();
@@ -114,11 +115,7 @@ public final class CachedReplicas implements AutoCloseable {
 
   /** As in {@link CacheStatus}. */
   public record Counts(
-      LongAdder hits, LongAdder misses, LongAdder peerBytes, LongAdder sourceBytes) {
-    Counts() {
-      this(new LongAdder(), new LongAdder(), new LongAdder(), new LongAdder());
-    }
-  }
+      LongAdder hits, LongAdder misses, LongAdder peerBytes, LongAdder sourceBytes) {}
 
   CachedReplicas(LentMemoryOptions options, Fabric fabric, RegionContext host) throws IOException {
     this.options = options;
@@ -187,7 +184,7 @@ public final class CachedReplicas implements AutoCloseable {
     freeBuffers = task;
   }
 
-  /** To be called before a decision by {@link #roomBytes} or {@link #freeBytes}. */
+  /** To be called before a decision by {@link #roomBytes}. */
   public void measureRoom() {
     if (share.measureIfDue()) {
       freeBuffersIfNoRoom();
@@ -225,12 +222,12 @@ public final class CachedReplicas implements AutoCloseable {
   /** Null unless the file's replica has this number. */
   public @Nullable LentRegion region(InodeId inode, long number) {
     CachedReplica replica = find(inode);
-    return replica != null && replica.number() == number ? replica.region() : null;
+    return replica != null && replica.number() == number ? replica.region : null;
   }
 
   public @Nullable LentRegion findWhole(InodeId inode) {
     CachedReplica replica = find(inode);
-    return replica != null && replica.isWhole() ? replica.region() : null;
+    return replica != null && replica.isWhole() ? replica.region : null;
   }
 
   /** For a peer that reads all of a small file. Null unless it has a whole replica here. */
@@ -240,7 +237,7 @@ public final class CachedReplicas implements AutoCloseable {
       return null;
     }
     onReadByPeer(replica, 0, replica.lengthOf(0));
-    return replica.region();
+    return replica.region;
   }
 
   /** Null if the region is no cached replica. */
@@ -258,10 +255,6 @@ public final class CachedReplicas implements AutoCloseable {
     whenEvicted = listener;
   }
 
-  Fabric fabric() {
-    return fabric;
-  }
-
   public Counts counts() {
     return counts;
   }
@@ -274,7 +267,8 @@ public final class CachedReplicas implements AutoCloseable {
   public synchronized void onOpened(CachedReplica replica) {
     long now = host.environment().nanos();
     replica.usedNanos = now;
-    if (replica.isWhole() && now - replica.renewedNanos >= (replica.pieces() - 1) * RENEWAL_NANOS) {
+    long pause = CachedReplica.pieceAt(replica.file().size() - 1) * RENEWAL_NANOS;
+    if (replica.isWhole() && now - replica.renewedNanos >= pause) {
       replica.renewedNanos = now;
       replica.admitted().forEach(order::used);
     }
@@ -443,11 +437,6 @@ public final class CachedReplicas implements AutoCloseable {
         0, Math.min(host.budget().limitBytes(), ceilingBytes) - host.budget().usedBytes());
   }
 
-  /** What new replicas can get without an eviction. */
-  public long freeBytes() {
-    return Math.max(0, -excessBytes());
-  }
-
   /** By how much regions and replicas together are too large; negative: what is free. */
   private long excessBytes() {
     return Math.max(
@@ -481,7 +470,7 @@ public final class CachedReplicas implements AutoCloseable {
     for (CachedPiece victim : victims) {
       CachedReplica replica = victim.replica;
       boolean first = replica.isWhole() || replica.evictedPieces() == 0;
-      if (replica.isLinked()) { // a hole in its file would be one in the region
+      if (replica.linked) { // a hole in its file would be one in the region
         long whole = replica.bytes();
         if (!replica.equals(growing) && remove(replica)) {
           freed += whole;
@@ -534,8 +523,9 @@ public final class CachedReplicas implements AutoCloseable {
         }
       }
     }
-    replica.evictIfEmpty();
-    released.forEach(this::free);
+    if (replica.presentBytes() > 0 || !evict(replica)) {
+      released.forEach(this::free);
+    }
   }
 
   private void free(CachedPiece piece) {
@@ -550,7 +540,7 @@ public final class CachedReplicas implements AutoCloseable {
 
   private void free(CachedReplica replica) {
     try {
-      replica.region().drop(Objects.requireNonNull(memory).slots(), false);
+      replica.region.drop(Objects.requireNonNull(memory).slots(), false);
       synchronized (this) {
         leaving.remove(replica.inode());
       }
@@ -568,10 +558,22 @@ public final class CachedReplicas implements AutoCloseable {
     return removed;
   }
 
-  void evict(CachedPiece piece) {
+  /**
+   * A piece cannot be fetched, and is not to displace what is cached.
+   *
+   * @param alone whether others may still come. Its eviction then costs credit, which bounds
+   *     further attempts
+   */
+  public void giveUp(CachedReplica replica, int index, FsException why, boolean alone) {
+    replica.failure = why;
     List<Runnable> freeing = new ArrayList<>();
     synchronized (this) {
-      long unused = evict(List.of(piece), null, freeing);
+      CachedPiece piece = replica.piece(index);
+      if (alone && piece != null) {
+        long unused = evict(List.of(piece), null, freeing);
+      } else if (!alone && replica.presentBytes() == 0 && remove(replica)) {
+        freeing.add(() -> free(replica));
+      }
     }
     freeing.forEach(Runnable::run);
   }
@@ -693,7 +695,7 @@ public final class CachedReplicas implements AutoCloseable {
   /** Evicts the replica, if any, whose region has lost its file. Returns whether there was one. */
   boolean giveUp(LentRegion region) {
     CachedReplica replica = find(region.inode());
-    if (replica == null || !replica.region().equals(region)) {
+    if (replica == null || !replica.region.equals(region)) {
       return false;
     }
     replica.setLastCopy(false);

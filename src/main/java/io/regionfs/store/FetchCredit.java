@@ -18,8 +18,6 @@ public final class FetchCredit {
 
   private final AtomicLong bytes = new AtomicLong();
 
-  FetchCredit() {}
-
   public void earn(long more) {
     if (bytes.get() < MOST_BYTES) {
       bytes.addAndGet(more);
@@ -27,11 +25,7 @@ public final class FetchCredit {
   }
 
   boolean covers(List<CachedPiece> victims) {
-    long left = bytes.get();
-    for (CachedPiece victim : victims) {
-      left -= victim.unreadBytes;
-    }
-    return left >= 0;
+    return victims.stream().mapToLong(victim -> victim.unreadBytes).sum() <= bytes.get();
   }
 
   void payFor(CachedPiece victim) {

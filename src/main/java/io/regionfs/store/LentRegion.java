@@ -13,6 +13,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Atomics;
+import io.regionfs.verbs.Fabric;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -257,8 +258,8 @@ public final class LentRegion {
   }
 
   /** For the region of a cached replica, before other threads know it. */
-  PieceMemory keepPieces() {
-    PieceMemory made = new PieceMemory(slot, memory, lock);
+  PieceMemory keepPieces(Fabric fabric) {
+    PieceMemory made = new PieceMemory(slot, memory, lock, fabric);
     pieces = made;
     return made;
   }

@@ -20,11 +20,7 @@ public record PieceClaim(Attributes file, int first, int end, Reason reason, lon
     NEEDED
   }
 
-  public static PieceClaim of(Attributes file, int piece, Reason reason) {
-    return new PieceClaim(file, piece, piece + 1, reason, 0);
-  }
-
-  public static PieceClaim prefetch(Attributes file, int piece, long ticket) {
+  public static PieceClaim needed(Attributes file, int piece, long ticket) {
     return new PieceClaim(file, piece, piece + 1, Reason.NEEDED, ticket);
   }
 

@@ -18,43 +18,37 @@ final class PieceMemory {
   private final RegionSlot slot;
   private final RegionMemory memory;
   private final RegionLock lock;
+  private final Fabric fabric;
 
   /** Guarded by the exclusive lock. */
   private boolean losesPieces;
 
-  PieceMemory(RegionSlot slot, RegionMemory memory, RegionLock lock) {
+  PieceMemory(RegionSlot slot, RegionMemory memory, RegionLock lock, Fabric fabric) {
     this.slot = slot;
     this.memory = memory;
     this.lock = lock;
-  }
-
-  /** Stores all of a file that is shorter than a piece. A mapping would cost more. */
-  void create(long address, int length, CachedPiece piece) {
-    lock.exclusiveToWrite();
-    try {
-      if (piece.isAwaited()) {
-        memory.write(0, length, new MemorySource(address));
-        slot.growTo(length);
-      }
-    } finally {
-      lock.unlockExclusive();
-    }
+    this.fabric = fabric;
   }
 
   /**
-   * Has the source write a piece of a larger file. The piece gets its memory through a mapping and
+   * Has the source write a piece. That of a large file gets its memory through a mapping and
    * without the lock, and so in parallel with others. The source writes straight there, unless the
    * device would pin each piece.
    *
-   * @param buffers lends a buffer for that case
+   * @param buffers lends a buffer for the other cases
    */
   void fill(
       CachedPiece piece,
-      Fabric fabric,
       Consumer<TransferBuffer> source,
       Consumer<Consumer<TransferBuffer>> buffers) {
     long offset = CachedReplica.startOf(piece.index);
     int length = piece.replica.lengthOf(piece.index);
+    if (piece.replica.file().size() < PIECE_BYTES) { // a mapping would cost more
+      buffers.accept(
+          source.andThen(
+              all -> store(piece, () -> memory.write(0, length, new MemorySource(all.address())))));
+      return;
+    }
     int fd;
     lock.exclusiveToWrite();
     try {
@@ -75,11 +69,16 @@ final class PieceMemory {
     } finally {
       LibC.INSTANCE.close(fd);
     }
+    store(piece, () -> memory.endFill(offset, offset + length));
+  }
+
+  private void store(CachedPiece piece, Runnable addPages) {
+    long offset = CachedReplica.startOf(piece.index);
     lock.exclusiveToWrite();
     try {
-      memory.endFill(offset, offset + length);
+      addPages.run();
       if (piece.isAwaited()) {
-        slot.growTo(offset + length);
+        slot.growTo(offset + piece.replica.lengthOf(piece.index));
       } else { // an eviction has freed only what was there by then
         memory.free(offset, offset + piece.bytes());
       }

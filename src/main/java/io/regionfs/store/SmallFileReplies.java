@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
@@ -48,45 +49,26 @@ public final class SmallFileReplies {
       }
     }
     long payload = responder.attachPayload(bytes);
-    if (payload == 0) {
-      files.forEach(file -> addToMessage(file, reply));
-    } else {
-      addToPayload(files, payload, payload + bytes, reply);
-    }
-    return reply;
-  }
-
-  private static void addToMessage(Found file, FileBytesList.Builder reply) {
-    long address = Memory.allocate(Math.max(1, file.length));
-    try {
-      int length = file.region.copyTo(address, file.length);
-      if (length >= 0) {
-        byte[] bytes = new byte[length];
-        Memory.get(address, bytes, 0, length);
-        reply
-            .addFilesBuilder()
-            .setInode(file.inode)
-            .setData(UnsafeByteOperations.unsafeWrap(bytes));
-      }
-    } finally {
-      Memory.free(address);
-    }
-  }
-
-  private static void addToPayload(
-      List<Found> files, long start, long end, FileBytesList.Builder reply) {
+    long start = payload != 0 ? payload : Memory.allocate(Math.max(1, bytes));
     long address = start;
     try {
       for (Found file : files) {
         int length = file.region.copyTo(address, file.length);
-        if (length >= 0) {
-          address += length;
+        if (length >= 0 && payload != 0) {
           reply.addFilesBuilder().setInode(file.inode).setLength(length);
+        } else if (length >= 0) {
+          ByteString data = UnsafeByteOperations.unsafeWrap(Memory.bytes(address, length));
+          reply.addFilesBuilder().setInode(file.inode).setData(data);
         }
+        address += Math.max(0, length);
       }
-      reply.setInPayload(true);
     } finally {
-      Memory.fill(address, end - address, (byte) 0);
+      if (payload != 0) { // all of it is sent, and it may have another caller's bytes
+        Memory.fill(address, start + bytes - address, (byte) 0);
+      } else {
+        Memory.free(start);
+      }
     }
+    return reply.setInPayload(payload != 0);
   }
 }

@@ -181,10 +181,7 @@ class CachedReplicasTest {
     Attributes attributes = host(1).files().attributes(file.inode);
     CachedReplica replica =
         Objects.requireNonNull(
-            host(1)
-                .lent()
-                .cached()
-                .admit(PieceClaim.of(attributes, 1, PieceClaim.Reason.NEEDED), null));
+            host(1).lent().cached().admit(PieceClaim.needed(attributes, 1, 0), null));
     assertThat(replica.claim(1, 2)).isEqualTo(2);
     replica.fill(
         1,
@@ -213,7 +210,7 @@ class CachedReplicasTest {
     assertThat(replica.claim(0, 1)).isOne();
     assertThat(replica.claim(0, 2)).as("for a second thread").isZero();
 
-    replica.giveUp(0, new FsException(Errno.EIO, "a test"), true);
+    cached.giveUp(replica, 0, new FsException(Errno.EIO, "a test"), true);
     assertThat(cached.admit(both, null)).isNull();
     assertThat(replica.arrivalOf(0)).isNotDone();
     replica.giveBack(0).complete(null);
@@ -270,6 +267,21 @@ class CachedReplicasTest {
     assertThat(calls).hasSize(3);
     assertThat(bytesFromHomes()).isEqualTo(100_000);
     assertThat(hasWhole(host(1), file) && hasWhole(host(2), file)).isTrue();
+  }
+
+  @Test
+  void aFullHostKeepsCopiesOfSmallFilesThatAreReadInSmallSteps() {
+    cluster.addAll(1, 16 * MIB);
+    cluster.addAll(1, 2 * MIB);
+    for (int i = 0; i < 30; i++) {
+      ModelFile file = made.sealed(host(0), InodeId.ROOT, 250_000);
+      file.descriptors.put(host(1), host(1).files().open(file.inode, O_RDONLY, CALLER));
+      for (int at = 0; at < 250_000; at += 50_000) {
+        file.checkRead(host(1), at, 50_000);
+      }
+      file.close(host(1));
+      assertThat(hasWhole(host(1), file)).as("file %d", i).isTrue();
+    }
   }
 
   /** The host's programs take all other memory. */

@@ -2,6 +2,7 @@ package io.regionfs.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.AttributeChange;
@@ -40,6 +41,9 @@ final class ModelFile {
 
   /** A node has restarted while the file had memory reserved beyond its end. */
   boolean mayLoseReservation;
+
+  /** Whether it is read as the kernel reads its pages. */
+  boolean paged;
 
   /** Null: it was removed, and lives while it has descriptors. */
   @Nullable Place place;
@@ -81,21 +85,19 @@ final class ModelFile {
 
   byte[] read(NodeHost host, int offset, int length) {
     ByteArrayOutputStream found = new ByteArrayOutputStream();
+    ReadSink sink = (address, count) -> found.writeBytes(Memory.bytes(address, count));
     try (TransferBuffer buffer = host.files().newBuffer(Math.min(length, REQUEST_BYTES))) {
       use(
           host,
           O_RDONLY,
           file -> {
             for (int done = 0; done < length && found.size() == done; done += REQUEST_BYTES) {
-              file.read(
-                  (long) offset + done,
-                  Math.min(length - done, REQUEST_BYTES),
-                  buffer,
-                  (address, count) -> {
-                    byte[] piece = new byte[count];
-                    Memory.get(address, piece, 0, count);
-                    found.writeBytes(piece);
-                  });
+              int bytes = Math.min(length - done, REQUEST_BYTES);
+              if (paged) {
+                file.readPages((long) offset + done, bytes, buffer, sink);
+              } else {
+                file.read((long) offset + done, bytes, buffer, sink);
+              }
             }
           });
     }

@@ -1,10 +1,10 @@
 package io.regionfs.daemon;
 
+import static io.regionfs.fs.FileSystem.OPEN_PAGED;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.data.TransferBuffer;
-import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenDirectory;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
@@ -107,9 +107,7 @@ class SampleCostsTest {
     List<ModelFile> sealed =
         IntStream.range(0, 10).mapToObj(i -> made.sealed(keeper, InodeId.ROOT, 110_000)).toList();
     sealed.get(0).check(reader);
-    List<Network.Call> calls =
-        cluster.network.record(
-            SampleCostsTest::readsFiles);
+    List<Network.Call> calls = cluster.network.record(SampleCostsTest::readsFiles);
     long transfers = cluster.network.transfers();
     try (TransferBuffer staging = reader.files().newBuffer(128 << 10)) {
       for (ModelFile file : sealed.subList(1, 10)) {
@@ -118,7 +116,8 @@ class SampleCostsTest {
               0,
               128 << 10,
               staging,
-              (address, count) -> assertThat(address).as("no copy").isNotEqualTo(staging.address()));
+              (address, count) ->
+                  assertThat(address).as("no copy").isNotEqualTo(staging.address()));
         }
       }
     }
@@ -131,7 +130,7 @@ class SampleCostsTest {
 
   private OpenFile openPaged(int file) {
     InodeId inode = cache.inode(reader, "f" + file);
-    return reader.files().open(inode, FileSystem.OPEN_PAGED, ModelFile.CALLER);
+    return reader.files().open(inode, OPEN_PAGED, ModelFile.CALLER);
   }
 
   private long bytesMoved() {
@@ -182,6 +181,37 @@ class SampleCostsTest {
       }
     }
     assertThat(open).hasSizeGreaterThan(KEEPER_READS_HELD);
+  }
+
+  @Test
+  void filesThatStayOpenUnreadCostLaterSamplesNoFurtherCall() {
+    List<OpenFile> mapped =
+        remote.stream().limit(KEEPER_READS_HELD).map(i -> cache.open(reader, "f" + i)).toList();
+    List<Network.Call> calls = callsAboutFiles();
+    read(remote.get(KEEPER_READS_HELD));
+    assertThat(calls).hasSize(1);
+    mapped.forEach(OpenFile::close);
+  }
+
+  @Test
+  void theOpenOfALargerFileWhosePagesTheKernelHasMovesNoBytesEither() {
+    List<String> names = IntStream.range(0, 8).mapToObj(i -> "large" + i).toList();
+    names.forEach(name -> TestCache.write(cache.origin.resolve(name), 1 << 20, 0));
+    cache.refresh(keeper);
+    names.forEach(name -> assertThat(cache.read(keeper, name)).hasSize(1 << 20));
+    long before = bytesMoved();
+    for (String name : names) {
+      reader.files().open(cache.inode(reader, name), OPEN_PAGED, ModelFile.CALLER).close();
+    }
+    assertThat(bytesMoved()).isEqualTo(before);
+  }
+
+  @Test
+  void aSampleThatIsOpenAcrossARestartIsFetchedAtItsRead() {
+    InodeId inode = cache.inode(reader, "f" + remote.get(0));
+    try (OpenFile inherited = reader.files().resume(inode, 0, ModelFile.CALLER, false)) {
+      assertThat(TestCache.read(reader, inherited)).isEqualTo(contents.get(remote.get(0)));
+    }
   }
 
   @Test

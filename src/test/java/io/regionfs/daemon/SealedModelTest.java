@@ -139,6 +139,7 @@ class SealedModelTest {
     }
     int size = 1 + random.nextInt(random.nextBoolean() ? 300 << 10 : 4 * MIB);
     ModelFile file = made.create(host, any(directories), size);
+    file.paged = size % 2 == 1;
     file.close(host);
     host.files().sync();
     cluster.tell(host + " makes " + file + " of " + size + " bytes");
