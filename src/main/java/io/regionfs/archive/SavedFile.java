@@ -3,6 +3,7 @@ package io.regionfs.archive;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.FilesystemStat;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.SystemCallException;
@@ -64,7 +65,10 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
    * filesystems may not allow that, and an open file may have changed pages there.
    */
   private static int openToRead(DeepPath at, FileStat stat) throws SystemCallException {
-    boolean isDirect = stat.size() >= DIRECT_BYTES && MountAttributes.hasVersion(at);
+    boolean isDirect =
+        stat.size() >= DIRECT_BYTES
+            && MountAttributes.hasVersion(at)
+            && FilesystemStat.of(at.directory()).isFuse();
     return FilesAt.open(at.directory(), at.path(), FLAGS | (isDirect ? LibC.O_DIRECT : 0), 0);
   }
 

@@ -2,8 +2,15 @@ package io.regionfs.posix;
 
 /** What statfs(2) says. */
 public record FilesystemStat(
-    long bytes, long freeBytes, long availableBytes, long files, long freeFiles, boolean readOnly) {
+    long bytes,
+    long freeBytes,
+    long availableBytes,
+    long files,
+    long freeFiles,
+    boolean readOnly,
+    boolean isFuse) {
   private static final int BYTES = 120;
+  private static final long FUSE_SUPER_MAGIC = 0x65735546;
 
   /** Reads struct statfs. Source: asm-generic/statfs.h. */
   public static FilesystemStat of(int descriptor) throws SystemCallException {
@@ -17,7 +24,8 @@ public record FilesystemStat(
           Memory.getLong(at + 32) * block,
           Memory.getLong(at + 40),
           Memory.getLong(at + 48),
-          (Memory.getLong(at + 80) & 1) != 0);
+          (Memory.getLong(at + 80) & 1) != 0,
+          Memory.getLong(at) == FUSE_SUPER_MAGIC);
     } finally {
       Memory.free(at);
     }
