@@ -123,11 +123,11 @@ public final class InodePages {
       synchronized (this) {
         writable = now;
         forgetDigests();
-        if (now) { // the kernel keeps its pages if it has not opened the file, as for truncate(2)
-          givenWithoutTwinsAt.accumulateAndGet(givenAt.get(), Math::max);
-        } else {
+        if (!now) {
           forget(0, Long.MAX_VALUE, Long.MAX_VALUE);
           unreported.set(null);
+        } else if (mayBeKept()) { // as after truncate(2), for which the kernel opens nothing
+          givenWithoutTwinsAt.accumulateAndGet(time.get(), Math::max);
         }
       }
       evictor.watch(this, now);
