@@ -302,7 +302,7 @@ public final class Network {
   }
 
   long delayNanos(String from, String to) {
-    boolean slow = 
+    boolean slow =
         !slowHosts.isEmpty()
             && (slowHosts.contains(from)
                 || slowHosts.contains(to)
