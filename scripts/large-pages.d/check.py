@@ -1,4 +1,4 @@
-"""check.py MOUNT RANK: one of three programs, each on a host of its own, that take the same steps together."""
+"""check.py MOUNT RANK: one of two programs, each on a host of its own, that take the same steps together."""
 import fcntl
 import itertools
 import mmap
@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-HOSTS = 3
+HOSTS = 2
 MIB = 1 << 20
 MOUNT, RANK = Path(sys.argv[1]), int(sys.argv[2])
 EXAMPLES = Path(__file__).parents[2] / 'docs/examples'
@@ -107,7 +107,7 @@ def stores_into_one_page(path: Path, home: int) -> None:
 
 
 def copies_and_stripes(path: Path, home: int) -> None:
-    for name, value in ('replicas', b'3'), ('stripe', b'3'):
+    for name, value in ('replicas', b'2'), ('stripe', b'2'):
         if RANK == home:
             (path / name).mkdir(parents=True)
             os.setxattr(path / name, f'user.regionfs.{name}', value)

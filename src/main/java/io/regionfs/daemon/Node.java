@@ -35,6 +35,7 @@ import io.regionfs.monitor.MetricsEndpoint;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.MemoryWatch;
 import io.regionfs.posix.Processes;
 import io.regionfs.proto.ProcessSite;
@@ -486,7 +487,8 @@ public final class Node implements ServingProcess {
             readOnlyHost(),
             false,
             site,
-            options.fabric().lanes().furtherAddresses());
+            options.fabric().lanes().furtherAddresses(),
+            KernelPage.BYTES);
     try {
       member =
           Session.join(

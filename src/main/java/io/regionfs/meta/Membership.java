@@ -1,6 +1,7 @@
 package io.regionfs.meta;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.model.Block;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -130,6 +131,7 @@ public final class Membership implements AutoCloseable {
    *     forgets it when it has ended
    * @param site where the process runs; null: no other process can have this key
    * @param further the addresses at which it has the same ports too
+   * @param pageBytes of the kernel under its mount
    */
   public record Identity(
       String name,
@@ -139,7 +141,8 @@ public final class Membership implements AutoCloseable {
       boolean readOnly,
       boolean program,
       @Nullable ProcessSite site,
-      List<InetAddress> further) {
+      List<InetAddress> further,
+      int pageBytes) {
     public Identity(
         String name,
         long key,
@@ -147,11 +150,11 @@ public final class Membership implements AutoCloseable {
         InetSocketAddress data,
         boolean readOnly,
         boolean program) {
-      this(name, key, rpc, data, readOnly, program, null, List.of());
+      this(name, key, rpc, data, readOnly, program, null, List.of(), Block.BYTES);
     }
 
     public Identity named(String other) {
-      return new Identity(other, key, rpc, data, readOnly, program, site, further);
+      return new Identity(other, key, rpc, data, readOnly, program, site, further, pageBytes);
     }
   }
 
@@ -257,6 +260,7 @@ public final class Membership implements AutoCloseable {
             .setStaysForCopies(true)
             .setOpensUnderLeases(true)
             .setKnowsEviction(true)
+            .setPageBytes(identity.pageBytes == Block.BYTES ? 0 : identity.pageBytes)
             .setIncarnation(incarnation)
             .setLostLeases(lostLeases.get())
             .setVersion(Release.version());

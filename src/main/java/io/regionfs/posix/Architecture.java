@@ -1,7 +1,5 @@
 package io.regionfs.posix;
 
-import io.regionfs.model.Block;
-
 /**
  * What differs between the processors that RegionFS runs on: numbers of system calls, some flags,
  * and one structure. Source: asm/unistd.h and asm/fcntl.h of Linux, epoll_ctl(2).
@@ -9,9 +7,6 @@ import io.regionfs.model.Block;
 public final class Architecture {
   private static final String NAME = System.getProperty("os.arch");
   private static final boolean ARM = NAME.equals("aarch64");
-
-  /** Set by scripts/large-pages, which has to pass before larger pages are allowed. */
-  private static final boolean TRIES_LARGE_PAGES = Boolean.getBoolean("regionfs.test.largePages");
 
   /** Of struct epoll_event, which is packed on x86 only. */
   public static final int EPOLL_EVENT_BYTES = ARM ? 16 : 12;
@@ -31,19 +26,12 @@ public final class Architecture {
 
   /** Why RegionFS does not run on this machine, and the cure; empty if it does. */
   public static String refusal() {
-    return refusal(NAME, KernelPage.BYTES);
+    return refusal(NAME);
   }
 
-  static String refusal(String name, int pageBytes) {
-    if (!name.equals("amd64") && !name.equals("aarch64")) {
-      return "RegionFS runs on x86-64 and ARM64 processors, not on "
-          + name
-          + ": use another machine";
-    }
-    return pageBytes == Block.BYTES || TRIES_LARGE_PAGES
+  static String refusal(String name) {
+    return name.equals("amd64") || name.equals("aarch64")
         ? ""
-        : "this kernel's pages have "
-            + (pageBytes >> 10)
-            + " KiB, and RegionFS needs pages of 4 KiB: boot the distribution's kernel without 64k or 16k in its name";
+        : "RegionFS runs on x86-64 and ARM64 processors, not on " + name + ": use another machine";
   }
 }

@@ -1,8 +1,9 @@
 package io.regionfs.posix;
 
 /**
- * The page of this host's kernel: the unit of mappings, of the page cache and of a tmpfs. Other
- * hosts may have another. What all hosts must agree on counts in {@link io.regionfs.model.Block}s.
+ * The page of this host's kernel: the unit of mappings, of the page cache and of a tmpfs. All
+ * mounts of a cluster have the same. Stored formats and messages count in {@link
+ * io.regionfs.model.Block}s.
  */
 public final class KernelPage {
   /** 4, 16 or 64 KiB. Models, which mount nothing, set the property to imitate a larger page. */

@@ -104,6 +104,16 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
   }
 
   @Test
+  void allMountsNeedPagesOfOneSize() throws IOException {
+    startOriginal();
+    AddNode.Builder large = elsewhere(2).setName("grace").setKey(8).setPageBytes(64 << 10);
+    assertThat(refused(Errno.EINVAL, join(large, 0)))
+        .contains("pages of 64 KiB", "original has 4 KiB", "one size");
+    done(join(large.setProgram(true), 0));
+    done(join(elsewhere(3).setName("third").setKey(9), 0));
+  }
+
+  @Test
   void aRestartUnderTheSameLockOnlyHasToAskTwice() throws IOException {
     startOriginal();
     refused(Errno.EBUSY, join(elsewhere(2).setSite(ORIGINAL.getSite()), 0));

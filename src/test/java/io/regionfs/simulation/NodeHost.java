@@ -14,6 +14,7 @@ import io.regionfs.meta.Membership;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.RestartNotices;
 import io.regionfs.model.NodeId;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.proto.ProcessSite;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.store.LentMemory;
@@ -165,7 +166,8 @@ public final class NodeHost extends Host {
                 flags.readOnlyHost(),
                 false,
                 site,
-                cluster.network.lanes.furtherAddresses()),
+                cluster.network.lanes.furtherAddresses(),
+                KernelPage.BYTES),
             null);
     session.identify(dispatcher, listener);
     LentMemoryOptions options =

@@ -4,6 +4,7 @@ import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Nodes;
 import io.regionfs.metaserver.term.NodeCalls;
+import io.regionfs.model.Block;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.ProcessSite;
@@ -77,6 +78,11 @@ final class NodeAdmission {
       long sequence,
       Duration waited,
       Function<AddNode, CompletableFuture<Reply>> propose) {
+    for (Nodes.Member member : names.nodes().all()) {
+      if (member.isLiving() && haveOtherPages(joining, member.identity())) {
+        return refusal(Errno.EINVAL, otherPages(joining, member.identity()));
+      }
+    }
     Holder holder = holder(joining.getKey());
     if (holder == null || !Nodes.isNewProcess(joining, holder.identity)) {
       return propose.apply(joining);
@@ -203,6 +209,23 @@ final class NodeAdmission {
 
   private static String described(AddNode node) {
     return "host " + node.getName() + " at " + node.getRpcAddress();
+  }
+
+  /** Mounts with different pages have never been tried together. A program maps no pages. */
+  private static boolean haveOtherPages(AddNode one, AddNode other) {
+    return one.getPageBytes() != other.getPageBytes()
+        && one.getKey() != other.getKey()
+        && !one.getProgram()
+        && !other.getProgram();
+  }
+
+  private static String otherPages(AddNode joining, AddNode member) {
+    return "this host's kernel has pages of %d KiB, and that of %s has %d KiB: use hosts with one size of pages"
+        .formatted(pageKib(joining), member.getName(), pageKib(member));
+  }
+
+  private static int pageKib(AddNode node) {
+    return Math.max(node.getPageBytes(), Block.BYTES) >> 10;
   }
 
   private static CompletableFuture<Reply> refusal(Errno errno, String detail) {
