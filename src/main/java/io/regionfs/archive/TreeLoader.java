@@ -97,11 +97,7 @@ public final class TreeLoader implements AutoCloseable {
    * @throws ArchiveException if it is damaged or incomplete
    */
   public List<String> present(FileChannel archive) throws IOException {
-    return present(new TarReader(archive, ArchiveSource.FILE, new Progress()));
-  }
-
-  /** The names of those members that are in the directory already. */
-  public List<String> present(Members reader) throws IOException {
+    Members reader = new TarReader(archive, ArchiveSource.FILE, new Progress());
     List<String> present = new ArrayList<>();
     for (ArchivedFile file = reader.next(); file != null; file = reader.next()) {
       if (!file.isDirectory() && isPresent(file.name())) {

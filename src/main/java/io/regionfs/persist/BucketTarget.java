@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 
 /**
  * A target in a bucket. The server must refuse a PUT with {@code If-None-Match: *} of a taken key,
@@ -69,16 +68,6 @@ public final class BucketTarget implements Target {
   @Override
   public void write(String key, long size, Source source) throws IOException {
     bucket.upload(key, size, (into, position) -> source.fill(into));
-  }
-
-  @Override
-  public boolean hasLinks() {
-    return false;
-  }
-
-  @Override
-  public boolean link(String existing, String key) {
-    return false;
   }
 
   @Override
@@ -167,10 +156,6 @@ public final class BucketTarget implements Target {
           "the unfinished uploads of a killed pass cannot be listed or aborted, and take room: grant s3:ListBucketMultipartUploads and s3:AbortMultipartUpload, or give the bucket a lifecycle rule with AbortIncompleteMultipartUpload");
     }
   }
-
-  /** A PUT leaves nothing. */
-  @Override
-  public void abortCreates(Predicate<String> keys) {}
 
   @Override
   public void close() {

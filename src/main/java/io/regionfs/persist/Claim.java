@@ -55,7 +55,8 @@ public final class Claim implements AutoCloseable {
     long deadline = System.nanoTime() + patience.toNanos();
     for (Set<String> keys = keys(); !others(keys).isEmpty(); keys = keys()) {
       if (keys.contains(own + OBJECTION)) {
-        String[] holder = new String(target.read(own + OBJECTION), UTF_8).split("\n", -1);
+        String[] holder =
+            new String(target.read(own + OBJECTION).orElse(new byte[0]), UTF_8).split("\n", -1);
         if (isOwn(holder[0])) {
           return;
         }

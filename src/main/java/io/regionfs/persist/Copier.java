@@ -1,14 +1,25 @@
 package io.regionfs.persist;
 
+import io.regionfs.archive.Digest;
+import io.regionfs.archive.FileChangedException;
+import io.regionfs.archive.FileNames;
+import io.regionfs.archive.HeldFile;
+import io.regionfs.archive.HoldPolicy;
+import io.regionfs.archive.MemoryGuard;
 import io.regionfs.archive.MountAttributes;
+import io.regionfs.archive.Progress;
+import io.regionfs.archive.Reservation;
 import io.regionfs.archive.Workers;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Takes the orders for this host from a {@link Mailbox}. It holds no descriptor of the mount while
@@ -24,11 +35,9 @@ public final class Copier implements AutoCloseable {
   private final Target target;
   private final String host;
   private final Workers workers = new Workers();
-  private final Map<String, Running> orders = new HashMap<>();
+  private final Map<String, Task> orders = new HashMap<>();
   private Mailbox mailbox;
   private long lastBeat = System.nanoTime();
-
-  private record Running(CopyTask task, Thread thread, long start) {}
 
   /** The caller closes the target. */
   public Copier(Path directory, Target target) throws IOException {
@@ -52,9 +61,9 @@ public final class Copier implements AutoCloseable {
   public void poll() throws IOException {
     if (!mailbox.has(Mailbox.presenceOf(host))) {
       mailbox = Mailbox.make(directory, target);
-      boolean unused = mailbox.claim(Mailbox.presenceOf(host));
+      mailbox.claim(Mailbox.presenceOf(host));
     }
-    List<String> names = mailbox.namesOf(host);
+    List<String> names = Changes.only(mailbox.names(), name -> name.startsWith(Mailbox.word(host)));
     for (String name : names) {
       String order = name.replaceFirst("\\.[^.]*$", "");
       if (name.endsWith(Mailbox.CALL)) {
@@ -63,31 +72,28 @@ public final class Copier implements AutoCloseable {
           && !orders.containsKey(order)
           && !names.contains(order + Mailbox.BEAT)
           && mailbox.claim(order + Mailbox.BEAT)) {
-        CopyTask task = new CopyTask(directory, target, workers);
-        Mailbox from = mailbox;
-        Thread thread = DaemonThreads.start(() -> task.answer(from, order), "regionfs-order");
-        orders.put(order, new Running(task, thread, System.nanoTime()));
+        orders.put(order, new Task(mailbox, order));
       }
     }
     if (System.nanoTime() - lastBeat > BEAT.toNanos()) {
       lastBeat = System.nanoTime();
-      for (Map.Entry<String, Running> order : Map.copyOf(orders).entrySet()) {
+      for (Map.Entry<String, Task> order : Map.copyOf(orders).entrySet()) {
         follow(order.getKey(), order.getValue());
       }
     }
   }
 
-  private void follow(String order, Running running) throws IOException {
+  private void follow(String order, Task task) throws IOException {
     boolean isWanted = mailbox.has(order + Mailbox.ORDER);
-    if (!running.thread.isAlive()) {
-      if (!isWanted || lastBeat - running.start > UNREAD.toNanos()) {
+    if (!task.thread.isAlive()) {
+      if (!isWanted || lastBeat - task.start > UNREAD.toNanos()) {
         mailbox.withdraw(order);
         orders.remove(order);
       }
     } else if (isWanted) {
-      mailbox.put(order + Mailbox.BEAT, new Mailbox.Beat(lastBeat, running.task.bytes()));
+      mailbox.put(order + Mailbox.BEAT, new Mailbox.Beat(lastBeat, task.progress.bytes()));
     } else {
-      running.task.cancel();
+      task.cancelled = true;
     }
   }
 
@@ -101,11 +107,112 @@ public final class Copier implements AutoCloseable {
   public void close() {
     mailbox.remove(Mailbox.presenceOf(host));
     orders.forEach(
-        (order, running) -> {
-          running.task.cancel();
+        (order, task) -> {
+          task.cancelled = true;
           mailbox.withdraw(order);
         });
     mailbox.remove("");
     workers.close();
+  }
+
+  /** The work on one order, on a thread of its own. */
+  private final class Task {
+    final long start = System.nanoTime();
+    final Progress progress = new Progress();
+    final Map<String, Digest> done = new ConcurrentHashMap<>();
+    final Thread thread;
+    volatile boolean cancelled;
+
+    Task(Mailbox from, String order) {
+      thread = DaemonThreads.start(() -> answer(from, order), "regionfs-order");
+    }
+
+    private void answer(Mailbox from, String name) {
+      try {
+        Optional<Mailbox.Order> order = from.get(name + Mailbox.ORDER, Mailbox.Order.class);
+        if (order.isPresent()) {
+          from.put(name + Mailbox.ANSWER, run(order.get()));
+        }
+      } catch (IOException e) {
+        from.withdraw(name); // the sender reports that, and does the work
+      }
+    }
+
+    private Mailbox.Answer run(Mailbox.Order order) {
+      try (Lineage opened = new Lineage(directory)) {
+        List<Manifest.Entry> files = order.files().stream().map(ManifestFormat::entry).toList();
+        files.forEach(entry -> FileNames.requireBelow(entry.name()));
+        if (order.plan().isEmpty()) {
+          load(opened.directory(), files, order.inodes());
+        } else {
+          send(opened.directory(), files, order.plan());
+        }
+        return new Mailbox.Answer(done, "");
+      } catch (IOException | RuntimeException e) {
+        // Sent files are not durable yet.
+        return new Mailbox.Answer(
+            order.plan().isEmpty() ? done : Map.of(), String.valueOf(e.getMessage()));
+      }
+    }
+
+    private void load(int root, List<Manifest.Entry> files, Map<String, Long> inodes)
+        throws IOException {
+      StoredBytes stored = new StoredBytes(target, () -> cancelled);
+      workers.forEach(
+          files,
+          entry -> {
+            Reservation empty =
+                new Reservation(entry.file(), inodes.getOrDefault(entry.name(), 0L));
+            try (GenerationReader reader = GenerationReader.at(stored, entry)) {
+              empty.fill(root, reader, progress);
+            }
+            done.put(entry.name(), entry.digest());
+          });
+    }
+
+    @SuppressWarnings("try") // the guard works by itself
+    private void send(int root, List<Manifest.Entry> files, String plan) throws IOException {
+      String unshared = target + " lacks the plan of the pass: give all hosts the same target";
+      byte[] planned = target.read(plan).orElseThrow(() -> new IOException(unshared));
+      Map<String, HeldFile> held = new ConcurrentHashMap<>();
+      try {
+        HoldPolicy policy = new HoldPolicy();
+        workers.forEach(
+            files,
+            entry ->
+                policy
+                    .openVersion(root, entry.name(), entry.version())
+                    .ifPresent(file -> held.put(entry.key(), file)));
+        try (MemoryGuard guard = new MemoryGuard(root, held.values())) {
+          workers.forEach(held.entrySet(), file -> send(file.getValue(), file.getKey()));
+        }
+        target.flush();
+      } finally {
+        held.values().forEach(HeldFile::close);
+        if (target.read(plan).isEmpty()) {
+          target.create(plan, planned); // the pass was pruned before our last files arrived
+        }
+      }
+    }
+
+    private void send(HeldFile file, String key) throws IOException {
+      try (file) {
+        HeldFile.Reader reader = file.reader();
+        target.write(
+            key,
+            file.size(),
+            into -> {
+              if (cancelled) {
+                throw new InterruptedIOException("the order was withdrawn");
+              }
+              progress.bytes(into.remaining());
+              reader.fill(into);
+            });
+        reader.finish();
+        done.put(file.name(), file.digest().orElseThrow());
+      } catch (FileChangedException e) {
+        return; // the pass finds that too, and the other files need not be sent again
+      }
+    }
   }
 }

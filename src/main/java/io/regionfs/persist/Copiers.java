@@ -74,7 +74,7 @@ final class Copiers implements AutoCloseable {
             .map(name -> name.replace(Mailbox.PRESENCE, Mailbox.CALL))
             .toList();
     for (String call : calls) {
-      boolean unused = box.claim(call);
+      box.claim(call);
     }
     Set<String> open = new HashSet<>(calls);
     long deadline = System.nanoTime() + ROLL_CALL.toNanos();
@@ -194,6 +194,5 @@ final class Copiers implements AutoCloseable {
   @Override
   public void close() {
     pending.forEach(Pending::end);
-    pending.clear();
   }
 }

@@ -84,7 +84,8 @@ public final class DirectoryTarget implements Target {
   @Override
   public void write(String key, long size, Source source) throws IOException {
     ByteBuffer buffer = BUFFER.get();
-    Path file = prepare(key);
+    Path file = top.resolve(key);
+    makeParent(file);
     try (DropBehind pages = new DropBehind(file);
         FileChannel out =
             FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
@@ -98,13 +99,6 @@ public final class DirectoryTarget implements Target {
       }
       out.force(true);
     }
-  }
-
-  /** Makes the directories above a key. */
-  private Path prepare(String key) throws IOException {
-    Path file = top.resolve(key);
-    makeParent(file);
-    return file;
   }
 
   private void makeParent(Path file) throws IOException {
@@ -125,7 +119,8 @@ public final class DirectoryTarget implements Target {
 
   @Override
   public boolean link(String existing, String key) throws IOException {
-    Path link = prepare(key);
+    Path link = top.resolve(key);
+    makeParent(link);
     try {
       Files.createLink(link, top.resolve(existing));
       return true;

@@ -35,20 +35,14 @@ public record Generation(
   public static NavigableSet<Long> numbers(Target target) throws IOException {
     NavigableSet<Long> numbers = new TreeSet<>();
     for (String key : target.list(Keys.MANIFESTS).keySet()) {
-      Keys.generationOf(key).stream()
-          .filter(n -> Keys.manifest(n).equals(key))
-          .forEach(numbers::add);
+      Keys.generationOf(key).ifPresent(numbers::add);
     }
     return numbers;
   }
 
   /** Empty if there is no such generation. */
   public static Optional<Generation> read(Target target, long number) throws IOException {
-    try {
-      return Optional.of(of(number, target.read(Keys.manifest(number))));
-    } catch (NoSuchFileException e) {
-      return Optional.empty();
-    }
+    return target.read(Keys.manifest(number)).map(bytes -> of(number, bytes));
   }
 
   /** Empty only if the target has no generation. */

@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
-import java.nio.file.NoSuchFileException;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -51,11 +50,7 @@ final class GenerationReader implements Members, Closeable {
   /**
    * @param skipped the files that are not worth reading ahead
    */
-  GenerationReader(StoredBytes stored, Manifest manifest, Predicate<ArchivedFile> skipped) {
-    this(stored, inLoadOrder(manifest), skipped);
-  }
-
-  private GenerationReader(
+  GenerationReader(
       StoredBytes stored, List<Manifest.Entry> entries, Predicate<ArchivedFile> skipped) {
     this.stored = stored;
     this.entries = entries;
@@ -70,7 +65,7 @@ final class GenerationReader implements Members, Closeable {
   }
 
   /** Directories, files as they were written, links: a load that ends early has no early marker. */
-  private static List<Manifest.Entry> inLoadOrder(Manifest manifest) {
+  static List<Manifest.Entry> inLoadOrder(Manifest manifest) {
     Comparator<ArchivedFile> written =
         Comparator.comparing(ArchivedFile::modified).thenComparingLong(file -> -file.size());
     return Stream.of(
@@ -108,7 +103,7 @@ final class GenerationReader implements Members, Closeable {
   public void verify() throws IOException {
     skipTo(entries.get(index).file().size());
     if (checksum.value() != entries.get(index).checksum()) {
-      throw damaged("has a wrong checksum");
+      throw stored.damaged(entries.get(index), "has a wrong checksum");
     }
   }
 
@@ -126,15 +121,11 @@ final class GenerationReader implements Members, Closeable {
 
   private void read(int length) throws IOException {
     stored.requireWanted();
-    try {
-      if (in == null) {
-        in = open();
-      }
-      if (in.readNBytes(bytes, 0, length) < length) {
-        throw damaged("is too short");
-      }
-    } catch (NoSuchFileException e) {
-      throw damaged("is missing");
+    if (in == null) {
+      in = open();
+    }
+    if (in.readNBytes(bytes, 0, length) < length) {
+      throw stored.damaged(entries.get(index), "is too short");
     }
     checksum.add(ByteBuffer.wrap(bytes, 0, length));
     position += length;
@@ -167,10 +158,6 @@ final class GenerationReader implements Members, Closeable {
     try (InputStream file = stored.open(entry)) {
       return file.readNBytes((int) entry.file().size());
     }
-  }
-
-  private DamagedException damaged(String how) {
-    return stored.damaged(entries.get(index), how);
   }
 
   private void closeFile() throws IOException {

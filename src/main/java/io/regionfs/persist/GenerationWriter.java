@@ -35,10 +35,6 @@ final class GenerationWriter {
     this.pruner = pruner;
   }
 
-  List<Manifest.Entry> leftovers() {
-    return leftovers;
-  }
-
   /** The files that the target has, and that nobody prunes until this generation exists. */
   List<Manifest.Entry> reusable(Optional<Manifest> base, long number) throws IOException {
     Map<String, Long> sizes = target.list(Keys.FILES);
@@ -49,16 +45,16 @@ final class GenerationWriter {
         .toList();
   }
 
-  /** Empty if a copier has left files to another pass. */
-  Optional<Generation> write(Pass pass, Copiers copiers, Progress sent) throws IOException {
+  Generation write(Pass first, Copiers copiers, Progress sent) throws IOException {
+    Pass pass = first;
     try {
-      if (!store(pass, copiers, sent)) {
-        return Optional.empty();
+      for (Copiers helping = copiers; !store(pass, helping, sent); helping = Copiers.none()) {
+        pass = pass.again();
       }
       Optional<Generation> written = commit(target, pass.manifest());
       if (written.isPresent()) {
         leftovers = List.of();
-        return written;
+        return written.get();
       }
     } catch (IOException e) {
       // The winner of a race prunes our directories and uploads, and the files that we link.
@@ -135,26 +131,19 @@ final class GenerationWriter {
     if (Generation.numbers(target).ceiling(number) == null) {
       target.create(manifest.key(), bytes); // a repeated request finds the key taken by the first
     }
-    boolean isStored =
-        Generation.read(target, number)
-            .filter(stored -> stored.fingerprint().equals(written.fingerprint()))
-            .isPresent();
-    if (isStored && isNewestOrContinued(target, manifest)) {
-      return Optional.of(written);
+    Optional<String> stored = Generation.read(target, number).map(Generation::fingerprint);
+    if (!stored.equals(Optional.of(written.fingerprint()))) {
+      return Optional.empty();
     }
-    if (isStored) {
-      target.delete(manifest.key());
-    }
-    return Optional.empty();
-  }
-
-  /** False if the number was free only because another writer had pruned its generation. */
-  private static boolean isNewestOrContinued(Target target, Manifest manifest) throws IOException {
-    Long next = Generation.numbers(target).higher(manifest.generation());
-    return next == null
+    Long next = Generation.numbers(target).higher(number);
+    if (next == null
         || Generation.manifestOf(target, next)
             .filter(later -> later.header().previous().equals(manifest.header().pass()))
-            .isPresent();
+            .isPresent()) {
+      return Optional.of(written);
+    }
+    target.delete(manifest.key()); // the number was free only because another writer had pruned it
+    return Optional.empty();
   }
 
   static final class OvertakenException extends IOException {

@@ -30,7 +30,8 @@ final class Keys {
   /** S3 allows 1,024, with the target's prefix. */
   private static final int MOST_PATH_BYTES = 600;
 
-  private static final Pattern MANIFEST = Pattern.compile(MANIFESTS + "(\\d{8,18})\\.jsonl");
+  private static final Pattern MANIFEST =
+      Pattern.compile(MANIFESTS + "(\\d{8}|[1-9]\\d{8,17})\\.jsonl");
   private static final Pattern OF_PASS =
       Pattern.compile("(?:plans|files)/((\\d{8,18})-\\p{XDigit}{16})(?:(?:\\.other)?/.+)?");
 

@@ -10,6 +10,7 @@ import io.regionfs.archive.Checksum;
 import io.regionfs.archive.Digest;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.MountAttributes;
+import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -21,7 +22,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
@@ -128,11 +128,8 @@ record Mailbox(Path path) {
   }
 
   static List<MountAttributes.Host> hostsAt(Path directory) throws IOException {
-    int descriptor = FilesAt.openDirectory(NativeText.of(directory));
-    try {
-      return MountAttributes.hosts(descriptor);
-    } finally {
-      LibC.INSTANCE.close(descriptor);
+    try (Lineage opened = new Lineage(directory)) {
+      return MountAttributes.hosts(opened.directory());
     }
   }
 
@@ -149,11 +146,6 @@ record Mailbox(Path path) {
     return Files.exists(path.resolve(name));
   }
 
-  List<String> namesOf(String host) throws IOException {
-    String prefix = word(host);
-    return names().stream().filter(name -> name.startsWith(prefix)).toList();
-  }
-
   List<String> names() throws IOException {
     try (Stream<Path> all = Files.list(path)) {
       return all.map(one -> String.valueOf(one.getFileName())).toList();
@@ -163,12 +155,10 @@ record Mailbox(Path path) {
   }
 
   void put(String name, Object message) throws IOException {
-    Path unfinished = path.resolve(name + ".new");
     try {
-      Files.writeString(unfinished, GSON.toJson(message));
-      Files.move(unfinished, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+      DurableFiles.replace(path.resolve(name), GSON.toJson(message).getBytes(UTF_8), false);
     } finally {
-      Files.deleteIfExists(unfinished);
+      remove(name + ".new");
     }
   }
 
@@ -184,6 +174,7 @@ record Mailbox(Path path) {
   }
 
   /** Returns false if the name exists. */
+  @CanIgnoreReturnValue
   boolean claim(String name) throws IOException {
     try {
       Files.createFile(path.resolve(name));

@@ -15,18 +15,18 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** One attempt to store the files of a snapshot. For one thread. */
 final class Pass {
-  private final Manifest.Header header;
+  private final Draft draft;
   private final String name;
   private final Target target;
   private final Workers workers;
@@ -36,7 +36,6 @@ final class Pass {
   private final class Item {
     final TreeSnapshot.Member member;
     final String ownKey;
-    final boolean isLog;
 
     /** Stands in for a missing file. */
     final Manifest.@Nullable Entry kept;
@@ -44,8 +43,7 @@ final class Pass {
     /** Where the target has the bytes; empty if it has none. */
     String key;
 
-    Item(TreeSnapshot.Member member, boolean isLog, Manifest.@Nullable Entry kept) {
-      this.isLog = isLog;
+    Item(TreeSnapshot.Member member, Manifest.@Nullable Entry kept) {
       this.member = member;
       this.ownKey = Keys.file(/* pass= */ name, /* name= */ member.file().name(), items.size());
       this.kept = kept;
@@ -54,6 +52,10 @@ final class Pass {
 
     HeldFile file() {
       return Objects.requireNonNull(member.contents());
+    }
+
+    boolean repeats(Manifest.Entry other) {
+      return other.key().equals(key) && ManifestFormat.areAlike(other.file(), member.file());
     }
 
     Manifest.Entry entry() {
@@ -69,7 +71,7 @@ final class Pass {
           key,
           digest.checksum(),
           file().isGrowing(),
-          isLog,
+          draft.logs.contains(member.file().name()),
           file().status().version(),
           file().home());
     }
@@ -91,15 +93,15 @@ final class Pass {
   Pass(Draft draft, List<Manifest.Entry> stored, Target target, Workers workers)
       throws IOException {
     this.name = Keys.newPass(draft.header.generation());
-    this.header = draft.header.withPass(name);
+    this.draft = draft;
     this.target = target;
     this.workers = workers;
     for (TreeSnapshot.Member member : draft.snapshot.members()) {
-      items.add(new Item(member, draft.logs.contains(member.file().name()), null));
+      items.add(new Item(member, null));
     }
     for (Manifest.Entry entry : draft.standIns) {
       if (draft.snapshot.hasDirectory(FileNames.parent(entry.name()))) {
-        items.add(new Item(new TreeSnapshot.Member(entry.file(), null), entry.log(), entry));
+        items.add(new Item(new TreeSnapshot.Member(entry.file(), null), entry));
       }
     }
     items.sort(Comparator.comparing(item -> item.member.file().name()));
@@ -111,7 +113,12 @@ final class Pass {
   }
 
   long generation() {
-    return header.generation();
+    return draft.header.generation();
+  }
+
+  /** The same state under new keys, except for the files that are stored. */
+  Pass again() throws IOException {
+    return new Pass(draft, stored(), target, workers);
   }
 
   private void reuse(List<Manifest.Entry> stored) throws IOException {
@@ -156,16 +163,9 @@ final class Pass {
 
   /** Whether a generation has this state already, with all its files. */
   boolean repeats(Manifest manifest) {
-    Iterator<Manifest.Entry> others = manifest.entries().iterator();
-    for (Item item : items) {
-      Manifest.Entry other = others.hasNext() ? others.next() : null;
-      if (other == null
-          || !other.key().equals(item.key)
-          || !ManifestFormat.areAlike(other.file(), item.member.file())) {
-        return false;
-      }
-    }
-    return !others.hasNext();
+    List<Manifest.Entry> others = manifest.entries();
+    return others.size() == items.size()
+        && IntStream.range(0, items.size()).allMatch(at -> items.get(at).repeats(others.get(at)));
   }
 
   /**
@@ -271,7 +271,7 @@ final class Pass {
   }
 
   Manifest manifest() {
-    return new Manifest(header, items.stream().map(Item::entry).toList());
+    return new Manifest(draft.header.withPass(name), items.stream().map(Item::entry).toList());
   }
 
   /** The files whose bytes are in the target so far. */

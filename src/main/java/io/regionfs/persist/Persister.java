@@ -332,7 +332,7 @@ public final class Persister implements AutoCloseable {
       try {
         Pass pass = new Pass(draft, reusable, target, workers);
         if (trusted.isEmpty() || !pass.repeats(trusted.get())) {
-          return prune(write(pass, draft, sent), true, state, snapshot.warnings());
+          return prune(write(pass, sent), true, state, snapshot.warnings());
         }
         versions.note(base.orElseThrow(), trusted.get(), pass.versions());
         snapshot.close();
@@ -375,18 +375,13 @@ public final class Persister implements AutoCloseable {
         HostOrder.of(Stream.concat(hosts, snapshot.files().stream().map(HeldFile::home))));
   }
 
-  private Manifest write(Pass pass, Pass.Draft draft, Progress sent) throws IOException {
-    Optional<Generation> written;
+  private Manifest write(Pass pass, Progress sent) throws IOException {
     try (Copiers copiers = Copiers.of(directory, target, sent)) {
-      written = writer.write(pass, copiers, sent);
+      Generation written = writer.write(pass, copiers, sent);
+      own = written;
+      force = false;
+      return written.manifest().orElseThrow();
     }
-    if (written.isEmpty()) {
-      written =
-          writer.write(new Pass(draft, writer.leftovers(), target, workers), Copiers.none(), sent);
-    }
-    own = written.orElseThrow();
-    force = false;
-    return written.flatMap(Generation::manifest).orElseThrow();
   }
 
   private Outcome prune(

@@ -6,19 +6,15 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.archive.Workers;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes old generations, and what failed passes have left. It deletes a file only if a plan names
@@ -33,7 +29,7 @@ record Pruner(Target target, Workers workers) {
    */
   void prune(Manifest newest, int keep) throws IOException {
     List<Manifest> kept = new ArrayList<>(List.of(newest));
-    Refusals refusals = new Refusals();
+    List<IOException> refusals = new ArrayList<>();
     History history = new History(target);
     Saves saves = history.savesOf(newest);
     for (long number :
@@ -49,7 +45,7 @@ record Pruner(Target target, Workers workers) {
       if (kept.size() < keep
           || (saves.has(number) && older.manifest().isPresent())
           || !older.hasMark()
-          || !refusals.attempt(target::delete, Keys.manifest(number))) {
+          || !attempt(target::delete, Keys.manifest(number), refusals)) {
         older.manifest().ifPresent(kept::add);
       }
     }
@@ -58,7 +54,9 @@ record Pruner(Target target, Workers workers) {
     deleteExcept(
         needed, key -> Keys.generationOf(key).orElse(Long.MAX_VALUE) <= newest.generation());
     workers.forEach(history.staleMarks(), target::delete);
-    refusals.throwFirst();
+    if (!refusals.isEmpty()) {
+      throw refusals.get(0);
+    }
   }
 
   /**
@@ -68,16 +66,18 @@ record Pruner(Target target, Workers workers) {
     Map<String, Set<String>> byPass =
         target.list(Keys.FILES).keySet().stream()
             .collect(Collectors.groupingBy(key -> Keys.passOf(key).orElse(""), Collectors.toSet()));
-    Refusals refusals = new Refusals();
+    List<IOException> refusals = new ArrayList<>();
     for (String plan : target.list(Keys.PLANS).keySet()) {
       Optional<String> pass = Keys.passOf(plan).filter(name -> plan.equals(Keys.PLANS + name));
       if (pass.isPresent() && ended.test(plan)) {
-        refusals.attempt(
-            key -> prunePass(key, byPass.getOrDefault(pass.get(), Set.of()), needed), plan);
+        Set<String> stored = byPass.getOrDefault(pass.get(), Set.of());
+        attempt(key -> prunePass(key, stored, needed), plan, refusals);
       }
     }
     target.abortCreates(ended);
-    refusals.throwFirst();
+    if (!refusals.isEmpty()) {
+      throw refusals.get(0);
+    }
   }
 
   /** The plan goes last, so that the next pruning finishes one that was killed. */
@@ -100,44 +100,32 @@ record Pruner(Target target, Workers workers) {
     }
   }
 
-  /** Sizes by key. */
+  /** Sizes by key. Empty if another process has pruned the pass. */
   private Map<String, Long> planned(String plan) throws IOException {
-    try {
-      Map<String, Long> sizes = new HashMap<>();
-      for (Matcher line = PLANNED.matcher(new String(target.read(plan), UTF_8)); line.find(); ) {
-        sizes.merge(line.group(2), Long.valueOf(line.group(1)), Math::max);
-      }
-      sizes
-          .keySet()
-          .removeIf(key -> !Keys.isFile(key) || !Keys.passOf(key).equals(Keys.passOf(plan)));
-      return sizes;
-    } catch (NoSuchFileException e) {
-      return Map.of(); // another process has pruned the pass
-    }
+    String text = target.read(plan).map(bytes -> new String(bytes, UTF_8)).orElse("");
+    return PLANNED
+        .matcher(text)
+        .results()
+        .filter(line -> Keys.isFile(line.group(2)))
+        .filter(line -> Keys.passOf(line.group(2)).equals(Keys.passOf(plan)))
+        .collect(
+            Collectors.toMap(
+                line -> line.group(2), line -> Long.valueOf(line.group(1)), Math::max));
   }
 
   /** One key that may not be deleted must not make all later generations stay. */
-  private static final class Refusals {
-    private @Nullable IOException first;
-
-    @CanIgnoreReturnValue
-    boolean attempt(Workers.Task<String> deletion, String key) throws IOException {
-      try {
-        deletion.run(key);
-        return true;
-      } catch (IOException e) {
-        if (BucketTarget.isOutage(e) || e instanceof InterruptedIOException) {
-          throw e;
-        }
-        first = first != null ? first : e;
-        return false;
+  @CanIgnoreReturnValue
+  private static boolean attempt(
+      Workers.Task<String> deletion, String key, List<IOException> refusals) throws IOException {
+    try {
+      deletion.run(key);
+      return true;
+    } catch (IOException e) {
+      if (BucketTarget.isOutage(e) || e instanceof InterruptedIOException) {
+        throw e;
       }
-    }
-
-    void throwFirst() throws IOException {
-      if (first != null) {
-        throw first;
-      }
+      refusals.add(e);
+      return false;
     }
   }
 }

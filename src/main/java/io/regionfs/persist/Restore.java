@@ -94,9 +94,11 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
     if (!Files.exists(directory)) {
       return List.of();
     }
-    try (TreeLoader loader = new TreeLoader(NativeText.of(directory), false, new Progress());
-        GenerationReader reader = new GenerationReader(storedBytes(), manifest, any -> true)) {
-      return loader.present(reader);
+    try (TreeLoader loader = new TreeLoader(NativeText.of(directory), false, new Progress())) {
+      return manifest.entries().stream()
+          .filter(entry -> !entry.file().isDirectory() && loader.isPresent(entry.name()))
+          .map(Manifest.Entry::name)
+          .toList();
     }
   }
 
@@ -108,10 +110,13 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
     if (!Files.isDirectory(directory)) {
       Files.createDirectories(directory);
     }
-    StoredBytes stored = storedBytes();
+    // An interrupt of this thread ends the reads of all.
+    StoredBytes stored = new StoredBytes(target, Thread.currentThread()::isInterrupted);
     try (Lineage lineage = new Lineage(directory);
         TreeLoader loader = new TreeLoader(NativeText.of(directory), overwrite, progress);
-        GenerationReader reader = new GenerationReader(stored, manifest, loader::isReserved);
+        GenerationReader reader =
+            new GenerationReader(
+                stored, GenerationReader.inLoadOrder(manifest), loader::isReserved);
         Workers workers = new Workers();
         Copiers copiers = Copiers.of(directory, target, progress)) {
       boolean isMarked = lineage.beginLoad();
@@ -122,10 +127,5 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
         new KnownVersions(lineage, workers).onLoaded(newest, whole, progress);
       }
     }
-  }
-
-  /** An interrupt of this thread ends the reads of all. */
-  private StoredBytes storedBytes() {
-    return new StoredBytes(target, Thread.currentThread()::isInterrupted);
   }
 }

@@ -39,11 +39,7 @@ final class SpreadLoad {
   private final Map<String, String> homes = new HashMap<>();
   private final List<Manifest.Entry> files = new ArrayList<>();
 
-  private record Reserved(Manifest.Entry entry, Reservation empty) {
-    String name() {
-      return entry.name();
-    }
-  }
+  private record Reserved(Manifest.Entry entry, Reservation empty) {}
 
   SpreadLoad(int root, Manifest manifest, StoredBytes stored, Progress progress)
       throws IOException {
@@ -88,7 +84,7 @@ final class SpreadLoad {
     Set<String> done = copiers.await().keySet();
     List<Manifest.Entry> left = new ArrayList<>();
     for (Reserved file : ordered) {
-      if (done.contains(file.name())) {
+      if (done.contains(file.entry.name())) {
         progress.bytes(Segment.lengthOf(file.entry.file().segments()));
       } else {
         loader.cancel(file.empty);
@@ -125,7 +121,7 @@ final class SpreadLoad {
 
   private static Mailbox.Order orderOf(List<Reserved> share) {
     Map<String, Long> inodes = new HashMap<>();
-    share.forEach(file -> inodes.put(file.name(), file.empty.inode()));
+    share.forEach(file -> inodes.put(file.entry.name(), file.empty.inode()));
     return Mailbox.Order.of("", share.stream().map(Reserved::entry).toList(), inodes);
   }
 

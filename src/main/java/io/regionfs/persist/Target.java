@@ -5,7 +5,9 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.file.NoSuchFileException;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
@@ -26,13 +28,16 @@ public interface Target extends Closeable {
   Map<String, Long> list(String directory) throws IOException;
 
   /**
-   * @throws java.nio.file.NoSuchFileException if there is no such key
+   * @throws NoSuchFileException if there is no such key
    */
   InputStream open(String key) throws IOException;
 
-  default byte[] read(String key) throws IOException {
+  /** Empty if there is no such key. */
+  default Optional<byte[]> read(String key) throws IOException {
     try (InputStream in = open(key)) {
-      return in.readAllBytes();
+      return Optional.of(in.readAllBytes());
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
     }
   }
 
@@ -43,10 +48,14 @@ public interface Target extends Closeable {
   default void flush() throws IOException {}
 
   /** Whether {@link #link} can succeed. */
-  boolean hasLinks();
+  default boolean hasLinks() {
+    return false;
+  }
 
   /** Gives a file a second key, without copying it. Returns false if that is not possible. */
-  boolean link(String existing, String key) throws IOException;
+  default boolean link(String existing, String key) throws IOException {
+    return false;
+  }
 
   /**
    * Makes all earlier writes durable, and then creates this key atomically and durably.
@@ -65,6 +74,6 @@ public interface Target extends Closeable {
   /** Removes what a killed {@link #write} may have left of a key that is not listed. */
   void abortWrite(String key, long size) throws IOException;
 
-  /** Removes what killed calls of {@link #create} for the chosen keys have left. */
-  void abortCreates(Predicate<String> keys) throws IOException;
+  /** Removes what killed calls of {@link #create} for the chosen keys have left, if any can. */
+  default void abortCreates(Predicate<String> keys) throws IOException {}
 }

@@ -8,7 +8,6 @@ import java.nio.file.NoSuchFileException;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** A target without the cost of fsync. */
@@ -36,16 +35,6 @@ final class HeapTarget implements Target {
   }
 
   @Override
-  public boolean hasLinks() {
-    return false;
-  }
-
-  @Override
-  public boolean link(String existing, String key) {
-    return false;
-  }
-
-  @Override
   public boolean create(String key, byte[] content) {
     return contents.putIfAbsent(key, content) == null;
   }
@@ -57,9 +46,6 @@ final class HeapTarget implements Target {
 
   @Override
   public void abortWrite(String key, long size) {}
-
-  @Override
-  public void abortCreates(Predicate<String> keys) {}
 
   @Override
   public void close() {}

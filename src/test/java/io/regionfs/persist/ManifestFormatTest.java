@@ -45,13 +45,13 @@ class ManifestFormatTest extends PersistFixture {
 
   @Test
   void version1IsWrittenAsItWas() throws IOException {
-    byte[] bytes = target.read(Keys.manifest(1));
+    byte[] bytes = target.read(Keys.manifest(1)).orElseThrow();
     assertThat(ManifestFormat.write(ManifestFormat.read(bytes))).isEqualTo(bytes);
   }
 
   @Test
   void everyCutAndEveryChangedByteIsFound() throws IOException {
-    byte[] bytes = target.read(Keys.manifest(1));
+    byte[] bytes = target.read(Keys.manifest(1)).orElseThrow();
     for (int at = 0; at < bytes.length; at++) {
       assertThat(Generation.of(1, Arrays.copyOf(bytes, at)).manifest()).isEmpty();
       byte[] changed = bytes.clone();
@@ -68,7 +68,7 @@ class ManifestFormatTest extends PersistFixture {
 
   @Test
   void noKeyLeadsOutOfTheTarget() throws IOException {
-    Manifest sample = ManifestFormat.read(target.read(Keys.manifest(1)));
+    Manifest sample = ManifestFormat.read(target.read(Keys.manifest(1)).orElseThrow());
     Manifest.Entry file = sample.files().get(0);
     Manifest.Entry outside =
         new Manifest.Entry(file.file(), file.key() + "/../../../../x", 0, false);

@@ -48,9 +48,11 @@ class PersisterTest extends PersistFixture {
   void aMarkerIsLoadedAfterItsShard() throws IOException {
     write("shard", LARGE);
     write("DONE", 0);
-    persist();
+    assertThat(GenerationReader.inLoadOrder(persist().manifest()))
+        .extracting(Manifest.Entry::name)
+        .containsExactly("", "shard", "DONE");
     assertThat(Restore.of(target, OptionalLong.empty()).orElseThrow().presentIn(tree))
-        .containsExactly("shard", "DONE");
+        .containsExactlyInAnyOrder("shard", "DONE");
   }
 
   @Test

@@ -26,7 +26,8 @@ abstract class TargetContract extends PersistFixture {
   @Test
   void aKeyIsCreatedOnce() throws IOException {
     assertThat(target.list("a/")).isEmpty();
-    assertThatThrownBy(() -> target.read("a/b")).isInstanceOf(NoSuchFileException.class);
+    assertThat(target.read("a/b")).isEmpty();
+    assertThatThrownBy(() -> target.open("a/b")).isInstanceOf(NoSuchFileException.class);
     assertThat(IntStream.range(0, 4).parallel().filter(this::creates)).hasSize(1);
     assertThat(target.list("a/")).isEqualTo(Map.of("a/b", 1L));
     target.delete("a/b");
@@ -64,7 +65,7 @@ abstract class TargetContract extends PersistFixture {
     write("step.tmp/shard", LARGE);
     String key = persist().manifest().files().get(0).key();
     assertThat(key).endsWith("/step.tmp/shard");
-    assertThat(tree.resolve("step.tmp/shard")).hasBinaryContent(target.read(key));
+    assertThat(tree.resolve("step.tmp/shard")).hasBinaryContent(target.read(key).orElseThrow());
     tree = load();
     assertThat(persist().isNew()).isFalse();
     Files.move(tree.resolve("step.tmp"), tree.resolve("step"));
@@ -103,7 +104,7 @@ abstract class TargetContract extends PersistFixture {
     assertThat(persist(tree, target, keeping(1)).pruningFailure()).isEmpty();
     assertThat(target.list(Keys.FILES)).doesNotContainKey(own);
     for (String key : foreign) {
-      assertThat(target.read(key)).hasSize(1);
+      assertThat(target.read(key).orElseThrow()).hasSize(1);
     }
   }
 
