@@ -47,6 +47,11 @@ public interface OpenFile extends AutoCloseable {
     return false;
   }
 
+  /** Whether this is a file of a cache, whose reads may wait for its origin without limit. */
+  default boolean hasOrigin() {
+    return false;
+  }
+
   /** Whether locks are held that were taken through this file. */
   default boolean hasLocks() {
     return false;

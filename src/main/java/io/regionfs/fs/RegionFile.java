@@ -7,6 +7,7 @@ import io.regionfs.data.Region;
 import io.regionfs.data.RegionCopy;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.AttributeChange.Kill;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
@@ -157,6 +158,12 @@ final class RegionFile implements OpenFile {
     } catch (FsException e) {
       throw explained(e);
     }
+  }
+
+  @Override
+  public boolean hasOrigin() {
+    Attributes sealed = hold.inode().sealed();
+    return sealed != null && sealed.hasOrigin();
   }
 
   @Override

@@ -63,6 +63,11 @@ final class SealedFile implements OpenFile {
   }
 
   @Override
+  public boolean hasOrigin() {
+    return file.hasOrigin();
+  }
+
+  @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
     read(offset, length, staging, sink, false);
   }

@@ -84,7 +84,15 @@ final class Dispatcher implements AutoCloseable {
 
     FailedWrites failedWrites = new FailedWrites(caches.ownCalls());
     this.inodes = new InodeHandlers(fileSystem, caches, retries, failedWrites, dentries);
-    this.files = new FileHandlers(fileSystem, caches, entries, passThrough, failedWrites, records);
+    this.files =
+        new FileHandlers(
+            fileSystem,
+            caches,
+            entries,
+            passThrough,
+            failedWrites,
+            records,
+            interrupts.originReads());
     this.newFiles = new CreateHandlers(fileSystem, caches, files);
     this.directories = new DirectoryHandlers(fileSystem, caches, listers, records.handles());
     this.xattrs = new XattrHandlers(fileSystem, caches, failedWrites);

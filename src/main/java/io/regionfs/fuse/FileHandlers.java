@@ -25,6 +25,7 @@ import io.regionfs.fuse.protocol.RequestLayout.Open;
 import io.regionfs.fuse.protocol.RequestLayout.Read;
 import io.regionfs.fuse.protocol.RequestLayout.SetAttr;
 import io.regionfs.fuse.protocol.RequestLayout.Write;
+import io.regionfs.fuse.transport.OriginReads;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
@@ -69,6 +70,7 @@ final class FileHandlers implements AutoCloseable {
   private final FailedWrites failedWrites;
   private final MountRecords records;
   private final DirectSplices splices;
+  private final OriginReads originReads;
   private final ClosingFiles closing = new ClosingFiles(ClosingFiles.GRACE);
   private final HandleTable<Opened> files = new HandleTable<>();
 
@@ -116,7 +118,9 @@ final class FileHandlers implements AutoCloseable {
       EntryReplies entries,
       PassThrough passThrough,
       FailedWrites failedWrites,
-      MountRecords records) {
+      MountRecords records,
+      OriginReads originReads) {
+    this.originReads = originReads;
     this.records = records;
     this.fileSystem = fileSystem;
     this.caches = caches;
@@ -362,7 +366,22 @@ final class FileHandlers implements AutoCloseable {
         caches.pageCache().sizes().followSize(opened.inode, file, in.thread());
       }
       file.read(offset, length, out.staging(), out);
-    } else if (opened.cache != null && opened.cache.isCurrent()) {
+    } else if (file.hasOrigin()) {
+      long request = in.unique();
+      try {
+        originReads.onBegun(request, opened.inode, offset, length);
+        readPages(in, opened, offset, length, out);
+      } finally {
+        originReads.onEnded(request);
+      }
+    } else {
+      readPages(in, opened, offset, length, out);
+    }
+  }
+
+  private void readPages(Request in, Opened opened, long offset, int length, Reply out) {
+    OpenFile file = opened.file;
+    if (opened.cache != null && opened.cache.isCurrent()) {
       opened.cache.onMiss(length);
       opened.cache.readPages(new PageRequest(offset, length, in.thread(), in.number()), out);
     } else {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
 import io.regionfs.testing.cluster.ClusterFixture;
@@ -216,6 +217,21 @@ class RealOriginsIT {
       assertThat(waiting.get().succeeded().out()).contains("20 files");
     }
     mounts.regionfs("status", mnt).succeeded();
+  }
+
+  @Test
+  void manyReadersOfAHungOriginDelayNoOtherCacheAndGetTheirBytes() throws Exception {
+    sh("mkdir healthy; truncate -s 1M healthy/f");
+    Process server = mountRclone("--uid=0");
+    int readers = FuseLimits.MAX_BACKGROUND + 8;
+    sh("truncate -s " + (16 + 4 * readers) + "M served/f");
+    add();
+    mounts
+        .regionfs("cache", "add", mounts.directory.resolve("healthy"), mnt.resolve("other"))
+        .succeeded();
+
+    Path program = Shell.TOP.resolve("src/test/resources/hung_readers.py");
+    assertThat(sh("/usr/bin/python3 %s %d %d".formatted(program, server.pid(), readers))).isEmpty();
   }
 
   @Test

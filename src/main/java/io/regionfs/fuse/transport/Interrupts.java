@@ -43,12 +43,23 @@ public final class Interrupts {
   private final ScheduledExecutorService clock;
   private final List<CurrentRequest> threads = new CopyOnWriteArrayList<>();
   private final Map<Long, InterruptibleWait> waits = new ConcurrentHashMap<>();
+  private final OriginReads originReads;
 
   /**
    * @param clock the caller closes it
    */
   public Interrupts(ScheduledExecutorService clock) {
     this.clock = clock;
+    this.originReads =
+        new OriginReads(
+            clock,
+            OriginReads.PATIENCE,
+            request -> threads.forEach(thread -> thread.interrupt(request)));
+  }
+
+  /** These are interrupted without a signal. */
+  public OriginReads originReads() {
+    return originReads;
   }
 
   public void add(CurrentRequest thread) {
