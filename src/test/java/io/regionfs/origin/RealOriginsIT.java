@@ -125,8 +125,8 @@ class RealOriginsIT {
     return rclone;
   }
 
-  private Shell.Result add(Object... mountOptions) throws Exception {
-    mounts.mount(mnt, mountOptions).succeeded();
+  private Shell.Result add() throws Exception {
+    mounts.mount(mnt).succeeded();
     sh("chmod 755 mnt");
     return mounts.regionfs("cache", "add", origin, mnt.resolve("cache")).succeeded();
   }
@@ -194,9 +194,9 @@ class RealOriginsIT {
 
   @Test
   void aHungOriginDelaysNoOtherCacheAndStatusNamesIt() throws Exception {
-    sh("mkdir healthy; truncate -s 40M healthy/f; truncate -s 12M $(seq -f served/%g 20)");
+    sh("mkdir healthy; truncate -s 40M healthy/f; truncate -s 8M $(seq -f served/%g 20)");
     Process server = mountRclone("--uid=0");
-    add("--memory", "400M");
+    add();
     mounts
         .regionfs("cache", "add", mounts.directory.resolve("healthy"), mnt.resolve("other"))
         .succeeded();
