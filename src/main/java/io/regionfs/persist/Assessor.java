@@ -103,7 +103,8 @@ final class Assessor {
     Set<Instant> late = verdict.unfinished().stream().map(one -> one.modified).collect(toSet());
     if (stability == Stability.PARTIAL) {
       boolean hasOthers = !rule.hasMarkers() && changes.fresh.size() > verdict.unfinished().size();
-      fallback = changes.saved.isEmpty() || hasOthers ? generation : next.last();
+      boolean isHere = hasOthers || changes.isUndoneWithout(verdict.added());
+      fallback = changes.saved.isEmpty() || isHere ? generation : next.last();
     } else if (next.last() != generation && isLastWhole && !changes.saved.isEmpty()) {
       // The save may be finished. So it is given up only if it is the only one, and only once.
       fallback = saves.skips() == 0 && late.containsAll(witnessed) ? saves.last() : 0;

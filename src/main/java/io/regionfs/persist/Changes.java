@@ -148,6 +148,7 @@ final class Changes {
   Set<String> addedWith(List<Seen> unfinished, Instant after) {
     Set<String> added = new TreeSet<>();
     only(unfinished, one -> isNew(one.name)).forEach(one -> added.add(one.name));
+    added.removeIf(name -> !MissingFiles.databaseOf(name).equals(name)); // the database needs it
     for (String name : added.stream().flatMap(Changes::upwards).collect(toSet())) {
       if (below(name).stream().allMatch(one -> !one.isLog && one.modified.isAfter(after))) {
         added.add(name);
@@ -155,5 +156,18 @@ final class Changes {
     }
     added.removeIf(name -> upwards(name).skip(1).anyMatch(added::contains));
     return added;
+  }
+
+  /** Whether the directory without these names is the generation again, but with newer logs. */
+  boolean isUndoneWithout(Set<String> added) {
+    return Stream.concat(stored.keySet().stream(), names.keySet().stream())
+        .allMatch(name -> isKept(name) || (isNew(name) && upwards(name).anyMatch(added::contains)));
+  }
+
+  private boolean isKept(String name) {
+    Seen one = names.get(name);
+    Seen log = names.get(MissingFiles.databaseOf(name));
+    return (log != null && log.isLog && !log.wasTruncated)
+        || (one != null && (one.isDirectory ? !isNew(name) : storedAt(one).equals(one.modified)));
   }
 }

@@ -69,9 +69,14 @@ final class MissingFiles {
   /** With their journals. */
   Set<String> names() {
     return since().keySet().stream()
-        .map(name -> name.replaceFirst("(" + String.join("|", JOURNALS) + ")\\z", ""))
+        .map(MissingFiles::databaseOf)
         .flatMap(name -> JOURNALS.stream().map(name::concat))
         .collect(toSet());
+  }
+
+  /** The name itself, unless it is that of a journal. */
+  static String databaseOf(String name) {
+    return name.replaceFirst("(" + String.join("|", JOURNALS) + ")\\z", "");
   }
 
   IOException failure(String name) {

@@ -106,6 +106,8 @@ class SaveRulesTest {
           m | pass 1/a 1000 2/a WARNED                            | 1/a 2/a
           m | pass a 1000 a 9 FAILED                              | a
           m | pass a 99 FAILED restart b 99 FAILED                | b
+          # With the journal of a database after the marker
+          m | db 1 pass a m. 2 db-journal FAILED                  | a db db-journal m
           # Lost files
           m | 1/a m. pass 2/x/rng. 60 2/y/a m. !2/x/rng pass      | 1/a m
           m | 1/a m. pass 2/rng. 2/a m. !2/rng pass 3/a m. -2 pass | 1/a 3/a m
@@ -132,6 +134,24 @@ class SaveRulesTest {
           .as(story)
           .isEqualTo(found);
       assertThat(runs.directory.nodes.keySet()).as("no empty directory").allMatch(found::contains);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"m,2/a,2", "m,db-journal. 2/a,2", "m,2/rng. 2/a+,2", "m,rng. 2/a,1", "m,-rng 2/a,1"})
+  void aFallbackKeepsTheNewestLogsIfNothingElseHasChanged(String marker, String story, long loaded)
+      throws IOException {
+    try (Workers workers = new Workers()) {
+      ModelRuns runs = new ModelRuns(marker, workers);
+      runs.directory.write("db", 100, true);
+      for (String word : ("rng. 1/a 1/m. 9 pass " + story + " 9").split(" ", -1)) {
+        tell(word, runs);
+      }
+      runs.directory.append("db", 100, true);
+      tell("FAILED", runs);
+      Manifest found = runs.restart().manifest();
+      assertThat(found.generation()).isEqualTo(loaded);
+      assertThat(found.entries()).map(Manifest.Entry::name).contains("1/a").doesNotContain("2");
     }
   }
 
