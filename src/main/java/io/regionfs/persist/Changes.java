@@ -160,14 +160,15 @@ final class Changes {
 
   /** Whether the directory without these names is the generation again, but with newer logs. */
   boolean isUndoneWithout(Set<String> added) {
+    var logs = only(names.values(), one -> one.isLog && !one.wasTruncated);
+    Set<String> busy = logs.stream().map(one -> MissingFiles.databaseOf(one.name)).collect(toSet());
     return Stream.concat(stored.keySet().stream(), names.keySet().stream())
-        .allMatch(name -> isKept(name) || (isNew(name) && upwards(name).anyMatch(added::contains)));
+        .filter(name -> !busy.contains(MissingFiles.databaseOf(name)))
+        .allMatch(name -> isNew(name) ? upwards(name).anyMatch(added::contains) : isAsStored(name));
   }
 
-  private boolean isKept(String name) {
+  private boolean isAsStored(String name) {
     Seen one = names.get(name);
-    Seen log = names.get(MissingFiles.databaseOf(name));
-    return (log != null && log.isLog && !log.wasTruncated)
-        || (one != null && (one.isDirectory ? !isNew(name) : storedAt(one).equals(one.modified)));
+    return one != null && (one.isDirectory || storedAt(one).equals(one.modified));
   }
 }

@@ -138,12 +138,20 @@ class SaveRulesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"m,2/a,2", "m,db-journal. 2/a,2", "m,2/rng. 2/a+,2", "m,rng. 2/a,1", "m,-rng 2/a,1"})
+  @CsvSource({
+    "m,2/a,2",
+    "m,db-journal. 2/a,2",
+    "m,w. 2/a,2",
+    "m,2/rng. 2/a+,2",
+    "m,rng. 2/a,1",
+    "m,-rng 2/a,1"
+  })
   void aFallbackKeepsTheNewestLogsIfNothingElseHasChanged(String marker, String story, long loaded)
       throws IOException {
     try (Workers workers = new Workers()) {
       ModelRuns runs = new ModelRuns(marker, workers);
       runs.directory.write("db", 100, true);
+      runs.directory.write("w-wal", 100, true);
       for (String word : ("rng. 1/a 1/m. 9 pass " + story + " 9").split(" ", -1)) {
         tell(word, runs);
       }
