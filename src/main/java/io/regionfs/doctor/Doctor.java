@@ -7,6 +7,7 @@ import io.regionfs.verbs.disni.FabricSelection;
 import java.net.SocketException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /** Runs all checks of a machine. Those without which nothing can be mounted come first. */
 public final class Doctor {
@@ -22,6 +23,11 @@ public final class Doctor {
     return new Doctor(
         new RdmaChecks(
             ExaminedMachine.ofThisProcess(), RdmaDevices.ofThisHost(), FabricSelection::examine));
+  }
+
+  /** The one check that cannot wait for further processes, because the kernel would kill them. */
+  public static Optional<Finding> tooSmallJob() {
+    return new MemoryChecks(ExaminedMachine.ofThisProcess()).tooSmallJob();
   }
 
   public List<Finding> examine() {

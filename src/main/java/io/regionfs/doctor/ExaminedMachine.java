@@ -55,6 +55,10 @@ public record ExaminedMachine(
     }
   }
 
+  boolean isInJob() {
+    return environment.containsKey("SLURM_JOB_ID");
+  }
+
   Libraries libraries() {
     return new Libraries(root, environment);
   }

@@ -65,6 +65,27 @@ record MemoryChecks(ExaminedMachine machine) {
    * processes.
    */
   private Finding limit() {
+    return tooSmallJob().orElseGet(this::freeOfLimit);
+  }
+
+  /** A host of a job runs up to four JVMs: {@code run}, an agent, a replica and a node. */
+  Optional<Finding> tooSmallJob() {
+    if (!machine.isInJob()) {
+      return Optional.empty();
+    }
+    return MemoryGroup.of(machine.root(), "self").stream()
+        .min(Comparator.comparingLong(MemoryGroup::limitBytes))
+        .filter(group -> group.limitBytes() < SMALL_GROUP)
+        .map(
+            group ->
+                Finding.fail(
+                    "memory limit",
+                    "the job has only %s on this host, and RegionFS needs %s beside its files"
+                        .formatted(Sizes.format(group.limitBytes()), Sizes.format(SMALL_GROUP)),
+                    group.cure(machine.environment())));
+  }
+
+  private Finding freeOfLimit() {
     Optional<MemoryGroup> narrowest =
         MemoryGroup.of(machine.root(), "self").stream()
             .min(Comparator.comparingLong(MemoryGroup::freeBytes));
@@ -83,7 +104,8 @@ record MemoryChecks(ExaminedMachine machine) {
         : Finding.warn(
             "memory limit",
             found + ": little to lend, as the mount's process needs about 200 MiB",
-            "raise " + group.limitFile() + "; docker run --memory=2g");
+            group.cure(machine.environment())
+                + (machine.isInJob() ? "" : "; docker run --memory=2g"));
   }
 
   /** Huge pages are optional, so this is always OK. */

@@ -7,6 +7,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -125,6 +126,13 @@ public record MemoryGroup(String path, Path limitFile, long limitBytes, long use
   private static long number(Path file) throws IOException {
     String text = Files.readString(file, StandardCharsets.US_ASCII).strip();
     return text.equals(UNLIMITED) ? Long.MAX_VALUE : Long.parseLong(text);
+  }
+
+  /** What the user of a process with this environment can do for a higher limit. */
+  public String cure(Map<String, String> environment) {
+    return environment.containsKey("SLURM_JOB_ID")
+        ? "ask Slurm for more memory, with --mem"
+        : "raise " + limitFile;
   }
 
   /** How many bytes can still be charged to the group. */

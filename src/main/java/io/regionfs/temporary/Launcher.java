@@ -22,28 +22,49 @@ import org.jspecify.annotations.Nullable;
  * @param leavesStep whether this host needs ssh too. Slurm ends all that a step has started itself
  */
 public record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) {
-  /** Options of srun that are meant for the user's own steps, or describe the whole job. */
+  /**
+   * Options of srun that are meant for the user's own steps, describe the whole job, or are left
+   * from the job in which this one was submitted.
+   */
   private static final Pattern NOT_INHERITED =
       Pattern.compile(
           "SLURM_(LABELIO|UNBUFFEREDIO|STD(IN|OUT|ERR)MODE|HOSTFILE|DISTRIBUTION|EXACT|EXCLUSIVE|HINT"
-              + "|NPROCS|NTASKS.*|GPUS?(_.*)?|(STEP_)?GRES.*|TRES_.*|.*_PER_(GPU|TASK)|THREADS.*|MEM_BIND.*"
-              + "|TIMELIMIT|BCAST|CONTAINER)|SRUN_(CPUS_PER_TASK|CONTAINER.*|INPUT|OUTPUT|ERROR)");
+              + "|NPROCS|NTASKS.*|GPUS?(_.*)?|(STEP_)?GRES.*|TRES_.*|.*_PER_(GPU|TASK)|THREADS.*|MEM_.*"
+              + "|TIMELIMIT|BCAST|CONTAINER)(_HET_GROUP_\\d+)?|SRUN_(CPUS_PER_TASK|CONTAINER.*|INPUT|OUTPUT|ERROR)");
 
-  /** A Slurm job. */
-  public record Job(String id, List<String> hosts) {
+  /**
+   * A Slurm job.
+   *
+   * @param components the hosts of each component of a heterogeneous job; other jobs have one
+   */
+  public record Job(String id, List<List<String>> components) {
     static final Job NONE = new Job("", List.of());
 
     /** The job in which this process runs. */
     static Job of(Map<String, String> environment) {
       String id = environment.getOrDefault("SLURM_JOB_ID", "");
-      String hosts = environment.getOrDefault("SLURM_JOB_NODELIST", "");
-      return id.isEmpty() || hosts.isEmpty() ? NONE : new Job(id, HostList.parse(hosts));
+      List<String> lists = Slurm.ofComponents("SLURM_JOB_NODELIST", environment);
+      return id.isEmpty() || lists.isEmpty()
+          ? NONE
+          : new Job(id, lists.stream().map(HostList::parse).toList());
+    }
+
+    public List<String> hosts() {
+      return components.stream().flatMap(List::stream).distinct().toList();
+    }
+
+    /** The options of srun for a step on one of the hosts. */
+    List<String> placement(String host) {
+      int component = (int) components.stream().takeWhile(hosts -> !hosts.contains(host)).count();
+      return component == 0
+          ? List.of("--nodelist=" + host)
+          : List.of("--nodelist=" + host, "--het-group=" + component);
     }
   }
 
   /** The job with which the agent on this host ends; empty: none. */
   String jobOf(String host) {
-    return job.hosts.contains(host) ? job.id : "";
+    return job.components.stream().anyMatch(hosts -> hosts.contains(host)) ? job.id : "";
   }
 
   /** Whether this process is part of a step of a Slurm job. */
@@ -90,7 +111,8 @@ public record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) 
       words.addAll(Slurm.sharingOptions());
       words.addAll(List.of("--nodes=1", "--ntasks=1"));
       words.addAll(List.of("--ntasks-per-node=1", "--cpu-bind=none", "--mpi=none", "--chdir=/"));
-      words.addAll(List.of("--export=ALL", "--job-name=regionfs", "--nodelist=" + host));
+      words.addAll(List.of("--export=ALL", "--job-name=regionfs"));
+      words.addAll(job.placement(host));
       // A step inherits the job's request for GPUs, which a single host may not satisfy.
       if (System.getenv().keySet().stream().anyMatch(name -> name.matches("SLURM_.*GPU.*"))) {
         words.add("--gres=none");

@@ -2,6 +2,8 @@ package io.regionfs.temporary;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
+import io.regionfs.doctor.Doctor;
+import io.regionfs.doctor.Finding;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
@@ -99,6 +101,10 @@ public final class Startup {
   /** Connects to the hosts. */
   public Survey survey(Agents agents) throws IOException, InterruptedException {
     if (!job.id().isEmpty()) {
+      Optional<Finding> small = Doctor.tooSmallJob();
+      if (small.isPresent()) {
+        throw new CommandException(small.get().found() + ": " + small.get().advice());
+      }
       Slurm.versionWarning().ifPresent(agents.reporter()::say);
     }
     Set<String> hosts = new LinkedHashSet<>(wanted);

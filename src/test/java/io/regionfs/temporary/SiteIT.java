@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.cluster.Shell;
 import io.regionfs.testing.cluster.SshHosts;
+import java.nio.file.Files;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -87,6 +88,58 @@ class SiteIT {
             .hasContent("colleague beside");
       }
       hosts.awaitNoTraces();
+    }
+  }
+
+  /** The memory variables are those that a job inherits from the job in which it was submitted. */
+  @Test
+  void allComponentsOfAHeterogeneousJobMountAndAreWarned() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      hosts.startSlurm();
+      on(
+          hosts,
+          "login",
+          """
+          cat >job <<'END'
+          #!/bin/bash
+          #SBATCH --nodes=1 --mem=1500M --output=log
+          #SBATCH hetjob
+          #SBATCH --nodes=1 --mem=1500M --ntasks=2 --gpus-per-task=1
+          SLURM_MEM_PER_CPU=4000 regionfs run /tmp/scratch --memory 32M --grace 1m --stage-out results -- \\
+            env -u SLURM_MEM_PER_CPU srun bash ../train : bash ../train &
+          until [ -e gpu01 -a -e gpu02 ] || ! kill -0 $!; do sleep 0.2; done
+          kill $!; wait $!; echo "exit code $?"
+          END
+          cat >train <<'END'
+          trap 'echo saved >$REGIONFS_MOUNT/$HOSTNAME; exit 0' TERM
+          touch $HOSTNAME; while :; do sleep 0.2; done
+          END
+          as guest sbatch ../job""");
+      awaitLogs(hosts, "exit code ", "guest");
+      String log = Files.readString(hosts.shared.resolve("guest/log"));
+      assertThat(log).contains("is up on 2 hosts");
+      for (String host : List.of("gpu01", "gpu02")) {
+        assertThat(hosts.shared.resolve("guest/results/" + host)).as("%s", log).hasContent("saved");
+      }
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  void aJobWithTooLittleMemoryIsRefusedBeforeTheKernelKillsIt() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      hosts.startSlurm(true);
+      on(
+          hosts,
+          "login",
+          """
+          as guest sbatch --mem=200M --output=log --wrap 'regionfs doctor | grep -A 1 ^fail
+            regionfs run /tmp/scratch touch ran; echo "exit code $?"'""");
+      awaitLogs(hosts, "exit code ", "guest");
+      assertThat(hosts.shared.resolve("guest/log"))
+          .content()
+          .containsPattern("(?m)^fail .*the job has only 200 MiB")
+          .containsPattern("run: the job has only 200 MiB.*--mem\\nexit code 1\\n");
     }
   }
 

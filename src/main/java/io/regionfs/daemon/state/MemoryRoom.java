@@ -85,7 +85,7 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
                   + Sizes.format(Math.max(0, group.usedBytes() - passing - resident))
                   + " are in use by others, and the mount's process needs "
                   + Sizes.format(busy),
-              "raise " + group.limitFile()));
+              group.cure(System.getenv())));
     }
     return rooms.stream().min(Comparator.comparingLong(MemoryRoom::bytes)).orElseThrow();
   }

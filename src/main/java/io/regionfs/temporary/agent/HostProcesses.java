@@ -323,11 +323,16 @@ final class HostProcesses {
    * bare mount point, and srun cannot kill them in a job that is ending.
    */
   private static void killTasks(ClusterPlan plan) {
-    List<String> marks = List.of(Agent.RUN_ID + "=" + plan.id(), "SLURM_JOB_ID=" + plan.job());
+    // A component of a heterogeneous job has a number of its own.
+    List<String> jobs = List.of("SLURM_JOB_ID=" + plan.job(), "SLURM_JOB_ID=" + Slurm.ownJob());
     ProcessHandle.allProcesses()
         .filter(process -> !process.equals(ProcessHandle.current()))
         .filter(
-            process -> List.of(readOfOwn(process, "environ").split("\0", -1)).containsAll(marks))
+            process -> {
+              List<String> variables = List.of(readOfOwn(process, "environ").split("\0", -1));
+              return variables.contains(Agent.RUN_ID + "=" + plan.id())
+                  && variables.stream().anyMatch(jobs::contains);
+            })
         .forEach(ProcessHandle::destroyForcibly);
   }
 

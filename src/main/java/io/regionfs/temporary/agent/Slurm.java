@@ -18,6 +18,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Asks Slurm's own commands. */
@@ -80,6 +81,30 @@ public final class Slurm {
     return System.getenv().getOrDefault("SLURM_JOB_ID", "");
   }
 
+  /**
+   * The values of one of Slurm's variables for the components of a heterogeneous job, or its one
+   * value for another job. Empty outside a job.
+   */
+  public static List<String> ofComponents(String name, Map<String, String> environment) {
+    // A job that was submitted in a heterogeneous one has inherited that one's variables.
+    List<String> ids = ofGroups("SLURM_JOB_ID", environment);
+    List<String> values =
+        ids.contains(environment.getOrDefault("SLURM_JOB_ID", ""))
+            ? ofGroups(name, environment)
+            : List.of();
+    return values.isEmpty()
+        ? Stream.ofNullable(environment.get(name)).filter(value -> !value.isEmpty()).toList()
+        : values;
+  }
+
+  private static List<String> ofGroups(String name, Map<String, String> environment) {
+    String size = environment.getOrDefault("SLURM_HET_SIZE", "");
+    return IntStream.range(0, size.matches("\\d{1,4}") ? Integer.parseInt(size) : 0)
+        .mapToObj(group -> environment.getOrDefault(name + "_HET_GROUP_" + group, ""))
+        .takeWhile(value -> !value.isEmpty())
+        .toList();
+  }
+
   /** How often this process's job has been requeued. The job keeps its number then. */
   static int restarts() {
     String count = System.getenv().getOrDefault("SLURM_RESTART_COUNT", "");
@@ -98,10 +123,14 @@ public final class Slurm {
 
   /** The steps that were started on this host, by the process ids of their sruns. */
   public static Map<Long, List<String>> stepsBySrun() throws InterruptedException {
+    List<String> jobs = ofComponents("SLURM_JOB_ID", System.getenv());
+    StringBuilder steps = new StringBuilder();
     // Outside a job, each srun makes its own.
-    String[] command = ("scontrol --oneliner show step " + ownJob()).strip().split(" ", -1);
+    for (String job : jobs.isEmpty() ? List.of("") : jobs) {
+      steps.append(ask(("scontrol --oneliner show step " + job).strip().split(" ", -1)).orElse(""));
+    }
     try {
-      return stepsBySrun(ask(command).orElse(""), Addresses.hostName());
+      return stepsBySrun(steps.toString(), Addresses.hostName());
     } catch (IOException e) {
       return Map.of(); // as without an answer
     }

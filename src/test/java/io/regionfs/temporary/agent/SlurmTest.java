@@ -2,11 +2,25 @@ package io.regionfs.temporary.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class SlurmTest {
+  @Test
+  void onlyTheComponentsOfThisJobCount() {
+    Map<String, String> environment = new HashMap<>();
+    assertThat(Slurm.ofComponents("SLURM_JOB_ID", environment)).isEmpty();
+    environment.put("SLURM_HET_SIZE", "2");
+    environment.put("SLURM_JOB_ID_HET_GROUP_0", "7");
+    environment.put("SLURM_JOB_ID_HET_GROUP_1", "8");
+    environment.put("SLURM_JOB_ID", "7");
+    assertThat(Slurm.ofComponents("SLURM_JOB_ID", environment)).containsExactly("7", "8");
+    environment.put("SLURM_JOB_ID", "9"); // submitted in job 7
+    assertThat(Slurm.ofComponents("SLURM_JOB_ID", environment)).containsExactly("9");
+  }
+
   @Test
   void onlyASlurmThatKnowsExternalLaunchersIsToldOfThem() {
     assertThat(Slurm.sharingOptions("slurm 23.11.0")).contains("--external-launcher");
