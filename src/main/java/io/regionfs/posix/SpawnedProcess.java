@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -45,6 +46,8 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
 
     int posix_spawn_file_actions_addclose(long actions, int descriptor);
 
+    int posix_spawn_file_actions_addchdir_np(long actions, String directory);
+
     int posix_spawn_file_actions_destroy(long actions);
 
     int posix_spawnattr_init(long attributes);
@@ -73,9 +76,13 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
   private static final Calls CALLS =
       LibraryLoader.create(Calls.class).failImmediately().load(LibC.LIBRARY);
 
-  /** A command that cannot be run says why, and has the exit code that a shell would give. */
-  public static SpawnedProcess start(List<String> command, Inheritance inherited)
-      throws IOException {
+  /**
+   * A command that cannot be run says why, and has the exit code that a shell would give.
+   *
+   * @param directory to enter; empty: the child stays in this process's
+   */
+  public static SpawnedProcess start(
+      List<String> command, Inheritance inherited, Optional<Path> directory) throws IOException {
     List<String> words =
         new ArrayList<>(List.of("prlimit", "--nofile=" + inherited.openFiles() + ":", "--"));
     words.addAll(NativeText.ofLastArguments(command));
@@ -86,6 +93,7 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
     long attributes = actions + STRUCT_BYTES;
     CALLS.posix_spawn_file_actions_init(actions);
     closed.forEach(descriptor -> CALLS.posix_spawn_file_actions_addclose(actions, descriptor));
+    directory.ifPresent(path -> CALLS.posix_spawn_file_actions_addchdir_np(actions, "" + path));
     CALLS.posix_spawnattr_init(attributes);
     CALLS.posix_spawnattr_setflags(attributes, SETSIGDEF_AND_SETSIGMASK);
     CALLS.posix_spawnattr_setsigmask(attributes, struct(inherited.blocked()));

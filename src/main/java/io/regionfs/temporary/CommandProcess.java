@@ -6,9 +6,11 @@ import io.regionfs.posix.MountUsers;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.SpawnedProcess;
 import io.regionfs.temporary.agent.AgentCall;
+import io.regionfs.temporary.agent.ClusterPlan;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -85,11 +87,11 @@ public final class CommandProcess {
   /**
    * Runs the command. An interrupt ends it, and does not count for what follows.
    *
-   * @param hosts of the agents, one of which may have this host's mount
+   * @param agents of the plan's hosts, one of which may have this host's mount
    * @return its exit code; 128 and the number, if a signal has ended it
    */
   public int run(
-      List<String> command, Map<String, String> variables, Agents agents, List<String> hosts)
+      List<String> command, Map<String, String> variables, Agents agents, ClusterPlan plan)
       throws IOException, InterruptedException {
     Process shell = watchdog();
     OutputStream watchdog = shell.getOutputStream();
@@ -97,8 +99,10 @@ public final class CommandProcess {
       var known =
           new AgentCall.Watchdog(
               shell.pid(), Processes.startOf(shell.pid()), jobEnd.mountTime().toMillis());
-      var unused = agents.each("starting the command", hosts, AgentCall.OUTLAST, host -> known);
-      SpawnedProcess process = tree.start(command, inherited.with(variables));
+      var unused =
+          agents.each("starting the command", plan.hosts(), AgentCall.OUTLAST, host -> known);
+      SpawnedProcess process =
+          tree.start(command, inherited.with(variables), Path.of(plan.mountPoint()));
       running = process;
       try {
         do {

@@ -2,6 +2,7 @@ package io.regionfs.temporary;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.daemon.Launch;
+import io.regionfs.daemon.state.Directories;
 import io.regionfs.posix.Inheritance;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.SpawnedProcess;
@@ -14,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -36,8 +38,12 @@ public final class CommandTree implements AutoCloseable {
     ThisProcess.adoptOrphans(true);
   }
 
-  SpawnedProcess start(List<String> words, Inheritance inherited) throws IOException {
-    SpawnedProcess process = SpawnedProcess.start(words, inherited);
+  SpawnedProcess start(List<String> words, Inheritance inherited, Path mountPoint)
+      throws IOException {
+    // A working directory that was entered before the mount existed lies beneath the mount.
+    Optional<Path> covered =
+        Optional.of(Path.of("").toAbsolutePath()).filter(Directories.resolved(mountPoint)::equals);
+    SpawnedProcess process = SpawnedProcess.start(words, inherited, covered);
     command = process.pid();
     return process;
   }

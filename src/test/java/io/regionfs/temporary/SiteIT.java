@@ -111,8 +111,8 @@ class SiteIT {
           kill $!; wait $!; echo "exit code $?"
           END
           cat >train <<'END'
-          trap 'echo saved >$REGIONFS_MOUNT/$HOSTNAME; exit 0' TERM
-          touch $HOSTNAME; while :; do sleep 0.2; done
+          trap 'echo saved >$REGIONFS_MOUNT/$(hostname); exit 0' TERM
+          touch $(hostname); while :; do sleep 0.2; done
           END
           as guest sbatch ../job""");
       awaitLogs(hosts, "exit code ", "guest");
@@ -164,6 +164,19 @@ class SiteIT {
           END
           as guest bash ../job""");
       assertThat(said).containsOnlyOnce("is up on").contains("command not found", "exit code 127");
+    }
+  }
+
+  @Test
+  void aCommandThatStartsInTheMountPointWritesIntoTheMount() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      on(
+          hosts,
+          "gpu01",
+          """
+          as guest sh -ec 'mkdir /tmp/r; cd /tmp/r
+            regionfs run . --hosts gpu01 --memory 32M --stage-out ~/results sh -c "echo kept >file"'""");
+      assertThat(hosts.shared.resolve("guest/results/file")).hasContent("kept");
     }
   }
 

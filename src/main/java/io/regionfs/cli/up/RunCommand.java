@@ -220,7 +220,7 @@ public final class RunCommand implements Callable<Integer> {
                 Agent.RUN_ID,
                 cluster.plan().id()),
             agents,
-            cluster.plan().hosts());
+            cluster.plan());
     running.set(false);
     persisted.onCommandEnded(
         process.wasKilled() ? PersistedDirectories.KILLED : exitCode,
