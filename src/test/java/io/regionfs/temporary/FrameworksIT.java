@@ -72,7 +72,7 @@ class FrameworksIT {
           "MASTER_ADDR=gpu01 MASTER_PORT=29500 srun --nodes=2 --ntasks=2 python3 train.py";
       assertThat(job.run(WITH_PYTHON + plain + " inputs plain --step-seconds 0"))
           .endsWith(said.get(said.size() - 1));
-      hosts.awaitNoTraces();
+      awaitNoTracesOfOurs(hosts, "gpu01", "gpu02");
     }
   }
 
@@ -84,8 +84,16 @@ class FrameworksIT {
               hosts.on("gpu01", asGuest + WITH_PYTHON + "'" + EXAMPLE + "/try'").succeeded().out())
           .containsPattern(
               "(?s)saved step (\\d+),[^\\n]*\\n== .*starts after step \\1 of 80.*finished");
-      hosts.awaitNoTraces();
+      awaitNoTracesOfOurs(hosts, "gpu01");
     }
+  }
+
+  /** In each worker of a DataLoader, OpenMP leaves a file of its own, also without RegionFS. */
+  private static void awaitNoTracesOfOurs(SshHosts hosts, String... names) throws Exception {
+    for (String name : names) {
+      hosts.on(name, "rm -f /dev/shm/__KMP_REGISTERED_LIB_*").succeeded();
+    }
+    hosts.awaitNoTraces();
   }
 
   private static void train(String program, String marker, String requeue) throws Exception {
