@@ -155,9 +155,13 @@ public final class ChangedBytes {
       Memory.putLong(target, Memory.getLong(source));
       return;
     }
-    for (int at = 0; bits >>> at != 0; at++) {
-      if ((bits >>> at & 1) != 0) {
-        Memory.putByte(target + at, Memory.getByte(source + at));
+    for (int at = 0; bits >>> at != 0; at += Short.BYTES) {
+      int pair = bits >>> at & 0b11;
+      if (pair == 0b11) {
+        Memory.putShort(target + at, Memory.getShort(source + at));
+      } else if (pair != 0) {
+        int one = at + (pair >> 1);
+        Memory.putByte(target + one, Memory.getByte(source + one));
       }
     }
   }
