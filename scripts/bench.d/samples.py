@@ -6,6 +6,7 @@ The processor time is that of this program and of the processes that serve it.
 """
 
 import json
+import os
 import random
 import sys
 import time
@@ -13,15 +14,9 @@ from pathlib import Path
 
 
 def processor_ns(pids: list[str]) -> int:
-    """The first number of schedstat is a thread's time on a processor."""
-    total = time.process_time_ns()
-    for pid in pids:
-        for thread in Path(f"/proc/{pid}/task").iterdir():
-            try:
-                total += int((thread / "schedstat").read_text().split()[0])
-            except (FileNotFoundError, ProcessLookupError):
-                pass
-    return total
+    """The fields utime and stime of a process also count its threads that have ended."""
+    ticks = sum(int(field) for pid in pids for field in Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13])
+    return time.process_time_ns() + ticks * 10**9 // os.sysconf("SC_CLK_TCK")
 
 
 def main() -> None:
