@@ -288,7 +288,8 @@ def features(rows: Sequence[Row]) -> list[str]:
     """The chosen rows without a peer, and all that have missed their target: the choice must not hide a loss."""
     by_note: dict[str, list[list[str]]] = {"": []}
     for row in rows:
-        if "peer" not in row.values and "tmpfs_s" not in row.values and (row.missed or row.name in ALWAYS_SHOWN):
+        has_table = "peer" in row.values or (row.name.startswith("uses_") and not row.name.endswith("_beside_c"))
+        if not has_table and (row.missed or row.name in ALWAYS_SHOWN):
             by_note.setdefault(section_of(row.name).note, []).append([row.label, row.result()])
     tables = [f"{note}\n\n{table(['Measurement', 'Result'], lines)}".lstrip() for note, lines in by_note.items() if lines]
     return ["## Single features", *tables] if tables else []
