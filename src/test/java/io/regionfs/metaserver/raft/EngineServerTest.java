@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import jdk.net.ExtendedSocketOptions;
 import org.junit.jupiter.api.Test;
 
 class EngineServerTest {
@@ -34,6 +35,7 @@ class EngineServerTest {
       server.close();
       for (Socket socket : connecting.get(PATIENCE_MILLIS, TimeUnit.MILLISECONDS)) {
         try (socket) {
+          probeEachSecond(socket);
           socket.setSoTimeout(PATIENCE_MILLIS);
           assertThat(socket.getInputStream().read()).isEqualTo(-1);
         } catch (SocketException e) {
@@ -41,6 +43,16 @@ class EngineServerTest {
         }
       }
     }
+  }
+
+  /**
+   * While a listener closes, Linux may drop the end of a handshake silently. Only the client has
+   * that connection, and its first packet gets a reset. One that the server holds gets none.
+   */
+  private static void probeEachSecond(Socket socket) throws IOException {
+    socket.setOption(ExtendedSocketOptions.TCP_KEEPIDLE, 1);
+    socket.setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, 1);
+    socket.setKeepAlive(true);
   }
 
   @SuppressWarnings("resource") // closed by who gets them
