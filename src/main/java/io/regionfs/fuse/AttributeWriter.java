@@ -1,13 +1,13 @@
 package io.regionfs.fuse;
 
 import io.regionfs.fuse.cache.KernelCaches;
-import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout.Attr;
 import io.regionfs.fuse.protocol.ReplyLayout.AttrOut;
 import io.regionfs.fuse.protocol.ReplyLayout.Entry;
 import io.regionfs.fuse.protocol.ReplyLayout.Statx;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.FileType;
 import java.time.Instant;
 
 /**
@@ -17,6 +17,12 @@ import java.time.Instant;
 final class AttributeWriter {
   private static final int STAT_BLOCK_BYTES = 512;
   private static final long NANOS_PER_SECOND = 1_000_000_000;
+
+  /** If it were larger, the standard I/O of some languages would read far too much. */
+  private static final int PREFERRED_IO_BYTES = 128 << 10;
+
+  private static final int SMALL_FILE_BYTES = 256 << 10;
+  private static final int WHOLE_FILE_IO_BYTES = 1 << 20;
 
   private AttributeWriter() {}
 
@@ -65,7 +71,7 @@ final class AttributeWriter {
     out.int32(at + Attr.UID, attributes.uid());
     out.int32(at + Attr.GID, attributes.gid());
     out.int32(at + Attr.RDEV, attributes.device());
-    out.int32(at + Attr.BLOCK_SIZE, FuseLimits.PREFERRED_IO_BYTES);
+    out.int32(at + Attr.BLOCK_SIZE, preferredIoBytes(attributes));
   }
 
   /**
@@ -76,7 +82,7 @@ final class AttributeWriter {
     out.clear(Statx.END);
     valid(out, Statx.ATTR_VALID, Statx.ATTR_VALID_NANOS, nanos);
     out.int32(Statx.MASK, Statx.BASIC_AND_BTIME);
-    out.int32(Statx.BLOCK_SIZE, FuseLimits.PREFERRED_IO_BYTES);
+    out.int32(Statx.BLOCK_SIZE, preferredIoBytes(attributes));
     out.int32(Statx.LINKS, attributes.links());
     out.int32(Statx.UID, attributes.uid());
     out.int32(Statx.GID, attributes.gid());
@@ -110,6 +116,16 @@ final class AttributeWriter {
   private static void time(Reply out, int seconds, int nanos, Instant time) {
     out.int64(seconds, time.getEpochSecond());
     out.int32(nanos, time.getNano());
+  }
+
+  /**
+   * A small file that cannot grow is best read at once, and no buffer makes a program read too much
+   * of it. With a buffer of about the file's size, glibc would return both to the kernel at each
+   * close, and fault them in again for the next file.
+   */
+  private static int preferredIoBytes(Attributes attributes) {
+    boolean small = attributes.type() == FileType.FILE && attributes.size() <= SMALL_FILE_BYTES;
+    return small && attributes.isSealed() ? WHOLE_FILE_IO_BYTES : PREFERRED_IO_BYTES;
   }
 
   private static long blocks(Attributes attributes) {

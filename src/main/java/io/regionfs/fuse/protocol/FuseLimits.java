@@ -28,12 +28,6 @@ public final class FuseLimits {
   public static final int MAX_RING_PAGES = BUFFER_BYTES / KernelPage.BYTES;
 
   /**
-   * The preferred I/O size that stat(2) reports. If it is larger, the standard I/O of some
-   * languages reads far too much.
-   */
-  public static final int PREFERRED_IO_BYTES = 128 * 1024;
-
-  /**
    * The most asynchronous requests (read-ahead of mapped files, aio) that the kernel may have in
    * progress.
    */
