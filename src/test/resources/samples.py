@@ -48,6 +48,15 @@ def warm() -> None:
             assert moved < len(content(0)) / 2, (directory, number, moved)
 
 
+def cold() -> None:
+    """Prints the bytes that it has read, and those that this host has received."""
+    for number in range(FILES):
+        fd = os.open(f"{here}/cache/{number}", os.O_RDONLY)
+        os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
+        os.close(fd)
+    print(sum(len(content(number)) for number in range(FILES)), growth(received_bytes, lambda: read("cache", range(FILES))))
+
+
 def flushes() -> None:
     def open_all() -> None:
         for directory in "cache", "sealed":
@@ -91,4 +100,4 @@ def write() -> None:
                 file.write(content(number))
 
 
-{"warm": warm, "flushes": flushes, "locks": locks, "write": write}[test]()
+{"warm": warm, "cold": cold, "flushes": flushes, "locks": locks, "write": write}[test]()

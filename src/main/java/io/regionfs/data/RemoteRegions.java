@@ -284,11 +284,11 @@ public final class RemoteRegions implements Regions {
   /**
    * Reads all of a small file from a host's cached replica. False if it cannot send them now.
    *
-   * @param bytes as large as the file; null: only asks whether the host has it
+   * @param bytes as large as the file; null: only asks whether the host has it, unless {@linkplain
+   *     KnownCopies that is known}
    */
   public boolean readSmallCached(InodeId file, NodeId host, @Nullable Payload bytes) {
-    ReadFiles.Builder ask = ReadFiles.newBuilder().addInodes(file.value()).setCached(true);
-    return smallFiles.read(host, ask, bytes).arrived();
+    return smallFiles.readCached(file, host, bytes);
   }
 
   /** The same to an address. */

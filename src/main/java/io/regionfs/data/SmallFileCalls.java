@@ -29,6 +29,7 @@ final class SmallFileCalls {
 
   private final Homes homes;
   private final HomeClient caller;
+  private final KnownCopies copies = new KnownCopies();
 
   /**
    * Homes that refused {@link ReadFiles}, probably because they are of an older version, and until
@@ -62,13 +63,24 @@ final class SmallFileCalls {
     return found;
   }
 
+  /** See {@link RemoteRegions#readSmallCached}. */
+  boolean readCached(InodeId file, NodeId host, @Nullable Payload bytes) {
+    ReadFiles.Builder ask = ReadFiles.newBuilder().addInodes(file.value()).setCached(true);
+    return (bytes == null && copies.isKnown(file, host, homes.environment().nanos()))
+        || read(host, ask, bytes).arrived();
+  }
+
   /**
    * Reads one file, without a copy.
    *
    * @param bytes as large as the file; null: only asks whether the host has it
    */
   SmallRead read(NodeId host, ReadFiles.Builder ask, @Nullable Payload bytes) {
+    long asked = homes.environment().nanos();
     FileBytesList reply = call(host, ask.setWithoutBytes(bytes == null), bytes);
+    if (ask.getCached()) {
+      copies.onAnswer(host, reply, asked);
+    }
     boolean arrived = reply.getFilesCount() == 1;
     if (arrived && bytes != null) {
       FileBytes file = reply.getFiles(0);

@@ -24,6 +24,7 @@ import io.regionfs.proto.AskDigests;
 import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Exposures;
+import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.FindAppend;
 import io.regionfs.proto.FurtherStripes;
 import io.regionfs.proto.Grow;
@@ -58,6 +59,7 @@ import io.regionfs.verbs.Access;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -84,8 +86,12 @@ final class DataCalls {
    * @param others the regions of other homes; the caller closes them
    * @param leases that other homes have given this host; null: it takes none
    */
-  DataCalls(LentMemory memory, Regions others, @Nullable WriteLeases leases) {
+  /** As {@link FileBytesList#getCacheEpoch}. It begins beyond those of earlier processes. */
+  private final AtomicLong cacheEpoch;
 
+  DataCalls(LentMemory memory, Regions others, @Nullable WriteLeases leases) {
+    this.cacheEpoch = new AtomicLong(memory.environment().timeOfDay().toEpochMilli() << 20);
+    memory.cached().whenEvicted(replica -> cacheEpoch.incrementAndGet());
     this.leases = leases;
     this.memory = memory;
     this.copies = new RangeCopies(memory, others);
@@ -126,9 +132,11 @@ final class DataCalls {
   }
 
   Reply readFiles(ReadFiles ask, RpcResponder responder) {
+    long epoch = ask.getCached() ? cacheEpoch.get() : 0; // before the copies are found
     return HomeReplies.files(
         SmallFileReplies.answer(
-            ask, responder, ask.getCached() ? memory.cached()::useWhole : memory::findOrNull));
+                ask, responder, ask.getCached() ? memory.cached()::useWhole : memory::findOrNull)
+            .setCacheEpoch(epoch));
   }
 
   private boolean canAppendAtOnce(HomeCall call) {

@@ -250,9 +250,9 @@ public final class CachedReplicas implements AutoCloseable {
     return replicas.values();
   }
 
-  /** The listener runs under the monitor, and must not wait. */
+  /** Adds a listener, which runs under the monitor, and must not wait. */
   public void whenEvicted(Consumer<CachedReplica> listener) {
-    whenEvicted = listener;
+    whenEvicted = whenEvicted.andThen(listener);
   }
 
   public Counts counts() {

@@ -1,12 +1,14 @@
 package io.regionfs.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -45,6 +47,43 @@ class SamplesIT extends SharedCluster {
   @Test
   void aFileWhosePagesTheKernelHasMovesNoBytes() throws Exception {
     assertThat(run("warm", cluster.mnt(2))).isEmpty();
+  }
+
+  /**
+   * The nodes copy a sample out of its keeper's memory, out of the socket, and into the kernel. The
+   * keeper's sendmsg(2) and the program's read(2) make five, but count elsewhere.
+   */
+  @Test
+  void theNodesCopyARemoteSampleThreeTimesAndALocalOneTwice() throws Exception {
+    run("cold", cluster.mnt(2));
+    long before = bytesCopiedByNodes();
+    String[] bytes = run("cold", cluster.mnt(2)).strip().split(" ");
+    long read = Long.parseLong(bytes[0]);
+    long remote = Long.parseLong(bytes[1]);
+
+    assertThat(remote).isBetween(read / 10, read);
+    assertThat(bytesCopiedByNodes() - before).isCloseTo(2 * read + remote, withinPercentage(8));
+  }
+
+  private long bytesCopiedByNodes() throws IOException {
+    long sum = 0;
+    for (int host = 1; host <= 2; host++) {
+      for (String line : Files.readAllLines(Path.of("/proc/" + cluster.pid(host) + "/io"))) {
+        sum += line.matches("[rw]char: .*") ? Long.parseLong(line.replaceAll("\\D", "")) : 0;
+      }
+    }
+    return sum;
+  }
+
+  @Test
+  void onlySmallSealedFilesAskToBeReadAtOnce() throws Exception {
+    String blockSizes =
+        """
+        cd "$0"; echo x >open; head -c 300000 /dev/zero >sealed/large
+        stat -c %o sealed/0 cache/0 sealed/large open sealed
+        """;
+    assertThat(cluster.exec(2, "sh", "-ec", blockSizes, cluster.mnt(2)).succeeded().out().lines())
+        .containsExactly("1048576", "1048576", "131072", "131072", "131072");
   }
 
   @Test

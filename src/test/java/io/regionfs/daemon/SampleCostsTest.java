@@ -13,6 +13,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
+import io.regionfs.store.CachedReplicas;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,6 +26,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The calls that the small files of a cache cost, on large hosts that have listed them. */
 class SampleCostsTest {
@@ -169,6 +172,39 @@ class SampleCostsTest {
         .isInstanceOfSatisfying(
             FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOENT));
     read(changed);
+  }
+
+  @Test
+  void oneAnswerOfItsKeeperConfirmsAllSamplesThatWereReadBefore() {
+    remote.forEach(this::read);
+    cluster.pass(Duration.ofSeconds(1));
+    List<Network.Call> calls = cluster.network.record(SampleCostsTest::readsFiles);
+    remote.subList(0, 20).forEach(file -> openPaged(file).close());
+    assertThat(calls).hasSize(1);
+
+    try (OpenFile reclaimed = openPaged(remote.get(1))) {
+      assertThat(TestCache.read(reader, reclaimed)).isEqualTo(contents.get(remote.get(1)));
+    }
+    assertThat(calls).hasSize(2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void anEvictionEndsWhatIsKnownAtTheNextAnswerOrAfterAMoment(boolean answered) {
+    int changed = remote.get(0);
+    read(changed);
+    TestCache.write(cache.origin.resolve("f" + changed), BYTES, -1);
+    CachedReplicas copies = keeper.lent().cached();
+    assertThat(copies.evict(copies.find(cache.inode(keeper, "f" + changed)))).isTrue();
+    if (answered) {
+      read(remote.get(1));
+    } else {
+      cluster.pass(Duration.ofMillis(100));
+    }
+
+    assertThatThrownBy(() -> openPaged(changed).close())
+        .isInstanceOfSatisfying(
+            FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOENT));
   }
 
   @Test
