@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 import jobs_report
+import training_report
 from rows import PEERS, SCALING, SCALING_HOSTS, USES, WITHOUT_TARGET, WORKLOADS
 
 out, rounds, election, target = sys.argv[1], int(sys.argv[2]), float(sys.argv[3]), sys.argv[4]
@@ -577,6 +578,7 @@ if there("programs/done"):
     variants()
 figures.update(jobs_report.report(Path(path("jobs"))))
 in_table = set(figures)
+figures.update(training_report.report(Path(path("training"))))
 if there("changes"):
     changes = loaded("changes")
     figures["changes"] = {

@@ -18,8 +18,6 @@ from torch.utils.data import DataLoader
 
 from model import PIXELS, classifier
 
-BATCH = 8  # images of one rank in one step
-
 
 class Images:
     def __init__(self, directory: Path) -> None:
@@ -31,13 +29,13 @@ class Images:
         return torch.from_numpy(pixels) / 255 - 0.5, int(self.paths[index].parent.name)
 
 
-def batches(images: int, epochs: int) -> list[list[int]]:
+def batches(images: int, batch: int, epochs: int) -> list[list[int]]:
     """This rank's images in each step. The order depends only on the epoch, so a resumed job sees the same one."""
     rank, ranks = dist.get_rank(), dist.get_world_size()
     steps = []
     for epoch in range(epochs):
-        order = numpy.random.default_rng(epoch).permutation(images)[:images - images % (ranks * BATCH)]
-        steps += order.reshape(-1, ranks, BATCH)[:, rank].tolist()
+        order = numpy.random.default_rng(epoch).permutation(images)[:images - images % (ranks * batch)]
+        steps += order.reshape(-1, ranks, batch)[:, rank].tolist()
     return steps
 
 
@@ -63,19 +61,19 @@ def ignore_sigterm(worker: int) -> None:
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
 
 
-def train(inputs: Path, checkpoints: Path, epochs: int, save_every: int, step_seconds: float) -> None:
+def train(inputs: Path, checkpoints: Path, batch: int, epochs: int, save_every: int, step_seconds: float) -> None:
     warned = torch.zeros(1)
     signal.signal(signal.SIGTERM, lambda number, frame: warned.fill_(1))
 
     model = classifier()
     model.load_state_dict(torch.load(inputs / "weights.pt", mmap=True))
-    step = max(saved_steps(checkpoints), default=0)
+    step = first = max(saved_steps(checkpoints), default=0)
     if step:
         dcp.load(model.state_dict(), checkpoint_id=checkpoints / str(step))
     parallel = DistributedDataParallel(model)
     optimizer = torch.optim.SGD(model.parameters(), lr=0.01)
     images = Images(inputs / "images")
-    steps = batches(len(images.paths), epochs)
+    steps = batches(len(images.paths), batch, epochs)
     say(f"starts after step {step} of {len(steps)}")
 
     for pixels, labels in DataLoader(images, batch_sampler=steps[step:], num_workers=1, worker_init_fn=ignore_sigterm):
@@ -84,12 +82,15 @@ def train(inputs: Path, checkpoints: Path, epochs: int, save_every: int, step_se
         loss.backward()
         optimizer.step()
         time.sleep(step_seconds)
+        if step == first:
+            say("has trained its first batch")
         step += 1
         stops = warned.clone()
         dist.all_reduce(stops)  # all ranks must stop in the same step
         if stops or step % save_every == 0 or step == len(steps):
+            began = time.monotonic()
             save(model, checkpoints, step)
-            say(f"saved step {step}, loss {loss.item():.3f}")
+            say(f"saved step {step}, with a loss of {loss.item():.3f}, in {time.monotonic() - began:.2f} s")
         if stops:
             return
     weights = b"".join(tensor.numpy().tobytes() for tensor in model.state_dict().values())
@@ -100,6 +101,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("inputs", type=Path, help="a directory of make_inputs.py")
     parser.add_argument("checkpoints", type=Path)
+    parser.add_argument("--batch", type=int, default=8, metavar="IMAGES", help="of one rank in one step (default: 8)")
     parser.add_argument("--epochs", type=int, default=2, help="(default: 2)")
     parser.add_argument("--save-every", type=int, default=20, metavar="STEPS", help="(default: 20)")
     parser.add_argument("--step-seconds", type=float, default=0.25, help="a sleep that stands for the GPU (default: 0.25)")
