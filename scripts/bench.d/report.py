@@ -126,10 +126,10 @@ def samples() -> None:
     def cost(row: str, side: str, key: str) -> float:
         return median_of(lambda r: loaded(f"samples.{row}.{side}.{r}")[key])
 
-    most = 2.0 if Path(path("samples.done")).read_text().strip() == "c1" else 1.5
+    part, most = ("samples", 2.0) if Path(path("samples.done")).read_text().strip() == "c1" else ("samples_c2", 1.5)
     sides = {"regionfs": "", "c": "c_"} | ({"against": "against_"} if there("samples.cache.against.1") else {})
     for row in ("cache", "again", "sealed"):
-        figures[f"samples_{row}"] = {
+        figures[f"{part}_{row}"] = {
             "ratio": cost(row, "regionfs", "us") / cost(row, "c", "us"), "at_most": most,
             **{prefix + key: cost(row, side, key) for key in ("us", "processor_us") for side, prefix in sides.items()}}
 

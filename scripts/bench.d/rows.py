@@ -91,6 +91,11 @@ USES = {
     "cache_epoch": "first epoch over a loaded cache",
     "cache_epoch_again": "second epoch over it"}
 
+SAMPLES = {
+    "cache": "a cached sample, of which every second is remote, time vs. a minimal filesystem in C",
+    "again": "a cached sample that is read again, time vs. that filesystem",
+    "sealed": "another host's sealed sample, time vs. that filesystem"}
+
 SECTIONS = (
     Section("peers", "Large transfers", {f"far_{kind}_1m": f"sequential remote {kind}s, MB/s" for kind in ("read", "write")}),
     Section("programs", "Programs on one host", {
@@ -128,10 +133,8 @@ SECTIONS = (
         "samples of 110 KB are there already."),
     Section("uses", "Checkpoints", {
         "uses_checkpoint_write_user_6.8_beside_c": "a user writes a checkpoint, rate vs. a minimal filesystem in C"}),
-    Section("samples", "Samples of 110 KB, as a user of Linux 6.8", {
-        "samples_cache": "a cached sample, of which every second is remote, time vs. a minimal filesystem in C",
-        "samples_again": "a cached sample that is read again, time vs. that filesystem",
-        "samples_sealed": "another host's sealed sample, time vs. that filesystem"}),
+    Section("samples", "Samples of 110 KB, as a user of Linux 6.8", {f"samples_{row}": label for row, label in SAMPLES.items()}),
+    Section("samples_c2", "The same with C2", {f"samples_c2_{row}": f"with C2: {label}" for row, label in SAMPLES.items()}),
     Section("sealed", "Sealed files", {
         "sealed_8_hosts": "8 hosts read one sealed file over 400 Mbit/s, time vs. one host",
         "sealed_home_sends": "bytes that the home sends meanwhile, to the file's size",
@@ -265,7 +268,8 @@ ALWAYS_SHOWN = {
     "stripes_new", "stripes_read_link", "move", "read_during_move", "encrypted_calls", "encrypted_read_4k", "encrypted_read_1m",
     "persist_disk_large", "persist_bucket_small", "persist_memory", "objects_time", "objects_heap",
     "bucket_large_first", "bucket_large_far", "shards_persist", "shards_load", *ARRAYS,
-    "samples_cache", "samples_again", "samples_sealed", "uses_checkpoint_write_user_6.8_beside_c", "persist_bucket_large",
+    *(f"{part}_{row}" for part in ("samples", "samples_c2") for row in SAMPLES),
+    "uses_checkpoint_write_user_6.8_beside_c", "persist_bucket_large",
     "library_read_4k", "fail_over", "restart_planned", "requests_read_1", "requests_write_1", "requests_mixed_1", "up_1_host",
     *(f"{device}_read_{block}" for device in ("device", "siw", "rxe") for block in BLOCKS)}
 
