@@ -57,7 +57,7 @@ class SamplesIT extends SharedCluster {
   void theNodesCopyARemoteSampleThreeTimesAndALocalOneTwice() throws Exception {
     run("cold", cluster.mnt(2));
     long before = bytesCopiedByNodes();
-    String[] bytes = run("cold", cluster.mnt(2)).strip().split(" ");
+    String[] bytes = run("cold", cluster.mnt(2)).strip().split(" ", -1);
     long read = Long.parseLong(bytes[0]);
     long remote = Long.parseLong(bytes[1]);
 

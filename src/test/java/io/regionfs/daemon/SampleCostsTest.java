@@ -21,6 +21,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -195,7 +196,8 @@ class SampleCostsTest {
     read(changed);
     TestCache.write(cache.origin.resolve("f" + changed), BYTES, -1);
     CachedReplicas copies = keeper.lent().cached();
-    assertThat(copies.evict(copies.find(cache.inode(keeper, "f" + changed)))).isTrue();
+    InodeId inode = cache.inode(keeper, "f" + changed);
+    assertThat(copies.evict(Objects.requireNonNull(copies.find(inode)))).isTrue();
     if (answered) {
       read(remote.get(1));
     } else {
