@@ -34,7 +34,15 @@ def stopped(node):
         os.kill(node, signal.SIGCONT)
 
 
+def drop_pages(sample):
+    with sample.open('rb') as file:
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def in_flight(samples):
+    if directory.name == 'cached':
+        for sample in samples:
+            drop_pages(sample)
     with concurrent.futures.ThreadPoolExecutor(READERS) as readers:
         before = calls()
         with stopped(serving):
@@ -53,6 +61,7 @@ def is_kept_here(sample):
     sample.read_bytes()
     before = calls()
     for _ in range(8):  # more than the calls of an audit
+        drop_pages(sample)
         sample.read_bytes()
     return calls() - before >= 8
 
