@@ -53,10 +53,8 @@ final class KnownCopies {
     char mark = before != null && before.epoch == epoch ? before.mark : ++lastMark;
     latest.put(host, new Answer(epoch, mark, askedNanos));
     for (FileBytes file : answer.getFilesList()) {
-      marks
-              .computeIfAbsent(file.getInode() / GROUP, key -> new char[GROUP])[
-              indexOf(file.getInode())] =
-          mark;
+      char[] group = marks.computeIfAbsent(file.getInode() / GROUP, key -> new char[GROUP]);
+      group[indexOf(file.getInode())] = mark;
     }
   }
 
