@@ -48,13 +48,18 @@ def warm() -> None:
             assert moved < len(content(0)) / 2, (directory, number, moved)
 
 
-def cold() -> None:
-    """Prints the bytes that it has read, and those that this host has received."""
+def drop_pages() -> None:
     for number in range(FILES):
         fd = os.open(f"{here}/cache/{number}", os.O_RDONLY)
         os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
         os.close(fd)
+
+
+def cold() -> None:
+    """Prints the bytes that it has read, and those that this host has received."""
+    drop_pages()
     print(sum(len(content(number)) for number in range(FILES)), growth(received_bytes, lambda: read("cache", range(FILES))))
+    drop_pages()  # 'warm' begins with cold files
 
 
 def flushes() -> None:
