@@ -76,10 +76,8 @@ SCALING = {
 SCALING_HOSTS = (1, 2, 4, 8)
 
 # A case is named by its inputs, and by the Mbit/s of the server's link.
-TRAINING_INPUTS = {"small": "fits one host", "large": "fits only the cluster"}
-TRAINING_LINKS = {"50": "50 Mbit/s", "200": "200 Mbit/s", "unlimited": "unlimited"}
-TRAINING_CASES = [f"{inputs}_{link}" for inputs in TRAINING_INPUTS for link in TRAINING_LINKS]
-TRAINING_WAYS = {"direct": "on the server", "staged": "staged by hand", "regionfs": "RegionFS"}
+TRAINING_CASES = [f"{inputs}_{link}" for inputs in ("small", "large") for link in ("50", "200", "unlimited")]
+TRAINING_WAYS = ("direct", "staged", "regionfs")
 
 USES = {
     "checkpoint_write": "write a checkpoint",
