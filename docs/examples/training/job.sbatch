@@ -3,6 +3,7 @@
 #SBATCH --requeue --open-mode=append --signal=B:TERM@600
 export MASTER_ADDR=$SLURMD_NODENAME MASTER_PORT=$((20000 + SLURM_JOB_ID % 10000))
 mount=/tmp/scratch-$SLURM_JOB_ID
-exec regionfs run "$mount" --persist checkpoints=saved --persist-marker .metadata --grace 5m --requeue -- bash -ec "
+exec regionfs run "$mount" --meta-replicas 1 --grace 5m --requeue \
+  --persist checkpoints=saved --persist-marker .metadata -- bash -ec "
   regionfs cache add inputs $mount/inputs
   exec srun python3 train.py $mount/inputs $mount/checkpoints"
