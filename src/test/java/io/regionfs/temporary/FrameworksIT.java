@@ -80,8 +80,9 @@ class FrameworksIT {
   void theExampleRunsWithoutSlurm() throws Exception {
     try (SshHosts hosts = new SshHosts(1)) {
       String asGuest = "setpriv --reuid guest --regid 1234 --clear-groups env HOME=/tmp ";
-      assertThat(
-              hosts.on("gpu01", asGuest + WITH_PYTHON + "'" + EXAMPLE + "/try'").succeeded().out())
+      Shell.Result tried = hosts.on("gpu01", asGuest + WITH_PYTHON + "'" + EXAMPLE + "/try'");
+      assertThat(tried.succeeded().err()).as("advice for a shared mount").doesNotContain("--share");
+      assertThat(tried.out())
           .containsPattern(
               "(?s)saved step (\\d+),[^\\n]*\\n== .*starts after step \\1 of 80.*finished");
       awaitNoTracesOfOurs(hosts, "gpu01");

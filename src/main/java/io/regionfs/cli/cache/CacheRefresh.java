@@ -9,6 +9,7 @@ import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
+import io.regionfs.posix.MountTable;
 import java.io.PrintWriter;
 import java.time.Duration;
 import picocli.CommandLine;
@@ -34,11 +35,11 @@ record CacheRefresh(CommandLine program, MountedPath top) {
     if (untold > 0) {
       err.println("and " + Counts.format(untold) + " more");
     }
-    if (done.restricted() != null && !changes) {
+    if (done.restricted() != null && !changes && admitsOtherUsers()) {
       err.println(
-          "not all users whom the mode of "
+          "some users cannot reach "
               + done.restricted()
-              + " admits can reach it, so the cache refuses them too; 'cache add --share' does not");
+              + ", so the cache refuses them too. 'cache add --share' would admit them");
     }
     err.flush();
     String shown =
@@ -59,6 +60,13 @@ record CacheRefresh(CommandLine program, MountedPath top) {
               + " was not imported: fix the cause above, then run 'regionfs cache refresh'");
     }
     return ExitCodes.DONE;
+  }
+
+  private boolean admitsOtherUsers() {
+    return MountTable.now()
+        .above(top.path())
+        .filter(one -> one.hasOption("allow_other"))
+        .isPresent();
   }
 
   private static String found(CacheMessages.Import state) {
