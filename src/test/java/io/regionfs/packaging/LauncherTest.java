@@ -213,6 +213,11 @@ class LauncherTest {
   }
 
   @Test
+  void processesShareThePagesOfTheCache() throws Exception {
+    assertThat(launch("mount -f")).contains(CACHE, "-XX:ArchiveRelocationMode=0");
+  }
+
+  @Test
   void theCallersCollectorReplacesOurs() throws Exception {
     assertThat(launch("status")).contains("UseSerialGC");
     assertThat(launch("status", "REGIONFS_JAVA_OPTS=-XX:+UseG1GC")).doesNotContain("UseSerialGC");
