@@ -1,4 +1,4 @@
-"""Draws the figures as SVG: bars for the comparison with other filesystems, and lines for time against hosts."""
+"""Draws the figures as SVG: bars for speed-ups and for the time of jobs, and lines for time against hosts."""
 
 import math
 from dataclasses import dataclass
@@ -12,6 +12,7 @@ text { font: 12px system-ui, sans-serif; fill: #1f2328 }
 .title { font-weight: 600 } .note { fill: #57606a; font-size: 11px }
 .grid { stroke: #8c959f; stroke-width: .5; opacity: .5 } .even { stroke: #57606a }
 .faster { fill: #0969da } .slower { fill: #bc4c00 } .ground { fill: #fff }
+.plain { fill: #8c959f } .begin { opacity: .45 }
 polyline { fill: none; stroke-width: 2 } .faster-line { stroke: #2f81f7 } .slower-line { stroke: #db6d28; stroke-dasharray: 5 3 }
 @media (prefers-color-scheme: dark) {
 text { fill: #f0f6fc } .note { fill: #9198a1 } .even { stroke: #9198a1 }
@@ -109,3 +110,39 @@ def panel_at(left: int, panel: Panel) -> list[str]:
 
 def draw_panels(left: Panel, right: Panel) -> str:
     return picture(PANEL_HEIGHT, [*panel_at(0, left), *panel_at(WIDTH // 2, right)])
+
+
+@dataclass(frozen=True)
+class Duration:
+    """The seconds of a job, of which the first ones are drawn pale."""
+
+    label: str
+    seconds: float
+    pale_seconds: float
+
+
+def durations_at(left: int, title: str, cases: dict[str, list[Duration]]) -> list[str]:
+    """The last job of each case is that of RegionFS."""
+    longest = max(job.seconds for jobs in cases.values() for job in jobs)
+    start, scale = left + 150, (WIDTH / 2 - 210) / longest
+    shapes, y = [text(left + 8, 20, title, "title")], 22
+    for case, jobs in cases.items():
+        y += LINE + 8
+        shapes.append(text(left + 8, y, case, "note"))
+        for job in jobs:
+            y += LINE
+            style = "faster" if job is jobs[-1] else "plain"
+            middle, end = start + scale * job.pale_seconds, start + scale * job.seconds
+            shapes += [
+                text(left + 8, y, job.label),
+                f'<rect class="{style} begin" x="{start}" y="{y - 11}" width="{middle - start:.1f}" height="13"/>',
+                f'<rect class="{style}" x="{middle:.1f}" y="{y - 11}" width="{end - middle:.1f}" height="13"/>',
+                text(end + 6, y, f"{job.seconds:,.0f} s")]
+    return shapes
+
+
+def draw_durations(panels: dict[str, dict[str, list[Duration]]], legend: str) -> str:
+    """Two panels by their titles, each with its own scale."""
+    height = 56 + max(sum(LINE * (1 + len(jobs)) + 8 for jobs in cases.values()) for cases in panels.values())
+    shapes = [shape for left, panel in zip((0, WIDTH // 2), panels.items()) for shape in durations_at(left, *panel)]
+    return picture(height, [*shapes, text(8, height - 8, legend, "note")])

@@ -16,6 +16,8 @@ from pathlib import Path
 from typing import Any
 
 import chart
+import training_page
+from page_text import number, table, times
 from rows import (
     ALWAYS_SHOWN, JOB_CLUSTERS, JOBS, NEVER_SHOWN, PEERS, SCALING, SCALING_HOSTS, SECTIONS, SEVERAL_HOSTS, USES, Section)
 
@@ -25,6 +27,7 @@ MIN_ROUNDS = 3
 UNCACHED = "_uncached"
 # The releases of Linux whose features the ordinary users of 'programs' have.
 USERS = ("6.8", "5.15")
+USER = f"user_{USERS[0]}"
 HEADINGS = {"s": "seconds", "per s": "operations/s"}
 # The names of a row's values contain their unit, as in iperf3_MB_per_s. The first that fits counts.
 UNITS = {
@@ -36,18 +39,8 @@ class Refusal(Exception):
     """Says why nothing was written."""
 
 
-def number(value: float) -> str:
-    if abs(value) >= 100 or float(value).is_integer():
-        return f"{value:,.0f}"
-    return f"{value:.3g}" if abs(value) >= 1 else f"{value:.2g}"
-
-
 def unit_of(key: str) -> str:
     return next((unit for name, unit in UNITS.items() if f"_{name}_" in f"_{key}_"), "")
-
-
-def times(ratio: float) -> str:
-    return f"{number(ratio)}×"
 
 
 @dataclass(frozen=True)
@@ -167,13 +160,6 @@ def compare(rows: Iterable[Row]) -> Groups:
     return groups
 
 
-def table(head: Sequence[str], lines: Sequence[Sequence[str]]) -> str:
-    """Leaves out empty columns."""
-    columns = [column for column in range(len(head)) if any(line[column] for line in lines)]
-    top, *body = (f"| {' | '.join(cells[column] or '–' for column in columns)} |" for cells in (head, *lines))
-    return "\n".join([top, "|" + "---|" * len(columns), *body])
-
-
 def mean(ratios: Sequence[float | None]) -> str:
     """Nothing unless each row has a figure."""
     known = [ratio for ratio in ratios if ratio]
@@ -200,16 +186,12 @@ def summary(groups: Groups) -> str:
     return f"{table(head, [each for each in lines if each])}\n\n![Speed-up over the fastest peer, for each workload](peers.svg)"
 
 
+def use(figures: Figures, flow: str) -> str:
+    return times(figures[f"uses_{flow}_{USER}"]["ratio"])
+
+
 def headlines(figures: Figures, groups: Groups) -> str:
-    """The README's table: each use as an ordinary user, against what that user would do instead."""
-    user = f"user_{USERS[0]}"
-
-    def use(flow: str) -> str:
-        return times(figures[f"uses_{flow}_{user}"]["ratio"])
-
-    def memory(*flows: str) -> str:
-        ours, plain = (sum(figures[f"uses_{flow}_{user}"][key] for flow in flows) for key in ("regionfs_MiB", "tmpfs_MiB"))
-        return f"{ours / plain:.1f}×"
+    """The README's figures."""
 
     def group(member: str, ours: str) -> str:
         ratios = []
@@ -219,20 +201,38 @@ def headlines(figures: Figures, groups: Groups) -> str:
             ratios.append(ratio)
         return f"{mean(ratios)} (mean of {len(ratios)}; worst {times(min(ratios))})"
 
-    return table(["Use", "Instead", "Speed", "Memory"], [
-        ["Send weights to a host, and map them", "a copy into its `/dev/shm`", use("weights"),
+    peers = table(["Use", "Compared with", "Speed"], [
+        ["Programs, such as `git` and SQLite, without root", "the fastest of GlusterFS, MooseFS and sshfs",
+         group("programs_sed", USER)],
+        ["Two hosts work in one directory, as root", "the faster of GlusterFS and MooseFS", group("jobs_two_log", "regionfs")]])
+    checkpoint, weights, first, second = (
+        use(figures, flow) for flow in ("checkpoint_write", "weights", "cache_epoch", "cache_epoch_again"))
+    return (
+        f"{peers}\n\nA host's own `/dev/shm` is faster. Without root, RegionFS reaches {checkpoint} its speed for writing a "
+        f"checkpoint, and {weights} for sending and mapping weights.\nA loop that only reads cached samples reaches {first} "
+        f"in the first epoch, and {second} in the second.")
+
+
+def alternatives(figures: Figures) -> list[str]:
+    """Each use as an ordinary user, against what that user would do instead."""
+
+    def memory(*flows: str) -> str:
+        ours, plain = (sum(figures[f"uses_{flow}_{USER}"][key] for flow in flows) for key in ("regionfs_MiB", "tmpfs_MiB"))
+        return f"{ours / plain:.1f}×"
+
+    note = "These are an ordinary user's figures. Above 1×, RegionFS is faster than what that user would do instead."
+    return ["## Against plain copies", note, table(["Use", "Instead", "Speed", "Memory"], [
+        ["Send weights to a host, and map them", "a copy into its `/dev/shm`", use(figures, "weights"),
          f"{memory('weights')} the file on each host"],
         ["Read weights on eight hosts, at 100 Mbit/s each", "each copies from one server",
          times(figures["scaling_weights_8"]["ratio"]), ""],
         ["Read a data set from a loaded cache, shuffled: first and second epoch", "a finished copy in each host's `/dev/shm`",
-         f"{use('cache_epoch')}; {use('cache_epoch_again')}", "one copy in the cluster, and page cache"],
-        ["Write a checkpoint", "`/dev/shm`", use("checkpoint_write"),
+         f"{use(figures, 'cache_epoch')}; {use(figures, 'cache_epoch_again')}", "one copy in the cluster, and page cache"],
+        ["Write a checkpoint", "`/dev/shm`", use(figures, "checkpoint_write"),
          f"{memory('checkpoint_write')} the file; {memory('checkpoint_write', 'checkpoint_read')} once it is read"],
         ["Send it to a bucket from eight hosts, at 100 Mbit/s each", "rclone on each host",
-         times(figures["scaling_checkpoint_8"]["ratio"]), ""],
-        ["Programs, such as `git` and SQLite", "the fastest of GlusterFS, MooseFS and sshfs", group("programs_sed", user), ""],
-        ["Two hosts work in one directory (as root)", "the faster of GlusterFS and MooseFS",
-         group("jobs_two_log", "regionfs"), ""]])
+         times(figures["scaling_checkpoint_8"]["ratio"]), ""]]),
+        "![Seconds against the number of hosts on limited links, for weights and for checkpoints](scaling.svg)"]
 
 
 def scaling(figures: Figures) -> str:
@@ -288,7 +288,7 @@ def features(rows: Sequence[Row]) -> list[str]:
     """The chosen rows without a peer, and all that have missed their target: the choice must not hide a loss."""
     by_note: dict[str, list[list[str]]] = {"": []}
     for row in rows:
-        has_table = "peer" in row.values or (row.name.startswith("uses_") and not row.name.endswith("_beside_c"))
+        has_table = "peer" in row.values or (row.name.startswith(("uses_", "training_")) and not row.name.endswith("_beside_c"))
         if not has_table and (row.missed or row.name in ALWAYS_SHOWN):
             by_note.setdefault(section_of(row.name).note, []).append([row.label, row.result()])
     tables = [f"{note}\n\n{table(['Measurement', 'Result'], lines)}".lstrip() for note, lines in by_note.items() if lines]
@@ -303,8 +303,10 @@ def origins(parts: Parts) -> str:
 
 
 def page(parts: Parts, rows: Sequence[Row], groups: Groups) -> str:
+    figures = figures_of(parts)
     return "\n\n".join([
-        summary(groups), *uses(figures_of(parts)), *jobs(rows), *programs(rows), *features(rows),
+        summary(groups), *training_page.section(figures), *alternatives(figures), *uses(figures), *jobs(rows), *programs(rows),
+        *features(rows),
         "The figures come from these runs of `scripts/bench`:", origins(parts)])
 
 
@@ -334,6 +336,7 @@ def publish(files: Sequence[Path], top: Path) -> None:
         performance: with_figures(performance, page(parts, rows, groups)),
         readme: with_figures(readme, headlines(figures, groups)),
         top / "docs/scaling.svg": scaling(figures),
+        top / "docs/training.svg": training_page.picture(figures),
         top / "docs/peers.svg": chart.draw({title: [bar(row) for row in group] for title, group in groups.items()})}
     for file, text in texts.items():
         file.write_text(text, encoding="utf-8")

@@ -76,8 +76,10 @@ SCALING = {
 SCALING_HOSTS = (1, 2, 4, 8)
 
 # A case is named by its inputs, and by the Mbit/s of the server's link.
-TRAINING_CASES = [f"{inputs}_{link}" for inputs in ("small", "large") for link in ("50", "200", "unlimited")]
-TRAINING_WAYS = ("direct", "staged", "regionfs")
+TRAINING_INPUTS = {"small": "The data set fits one host", "large": "The data set fits only the cluster"}
+TRAINING_LINKS = {"50": "50 Mbit/s", "200": "200 Mbit/s", "unlimited": "unlimited"}
+TRAINING_CASES = [f"{inputs}_{link}" for inputs in TRAINING_INPUTS for link in TRAINING_LINKS]
+TRAINING_WAYS = {"direct": "directly on the server", "staged": "staged by hand", "regionfs": "under RegionFS"}
 
 USES = {
     "checkpoint_write": "write a checkpoint",
@@ -129,6 +131,10 @@ SECTIONS = (
         for who, text in (("root", "as root"), ("user_6.8", "as a user of Linux 6.8"), ("user_5.15", "as a user of Linux 5.15"))},
         "Seconds, and the memory that each step adds on two hosts. Weights reach `/dev/shm` over one TCP connection; "
         "samples of 110 KB are there already."),
+    # Each case is a part, so that separate runs can measure them.
+    *(Section(f"training_{case}", "A training job", dict.fromkeys(
+        (f"training_{case}{row}" for row in ("", "_over_staged", "_reads", *(f"_{way}" for way in TRAINING_WAYS))), case))
+      for case in TRAINING_CASES),
     Section("uses", "Checkpoints", {
         "uses_checkpoint_write_user_6.8_beside_c": "a user writes a checkpoint, rate vs. a minimal filesystem in C"}),
     Section("samples", "Samples of 110 KB, as a user of Linux 6.8", {f"samples_{row}": label for row, label in SAMPLES.items()}),

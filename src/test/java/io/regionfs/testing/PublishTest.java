@@ -18,6 +18,7 @@ class PublishTest {
   private static final String PAGE = "docs/performance.md";
   private static final String README = "README.md";
   private static final String CHART = "docs/peers.svg";
+  private static final String TRAINING = "docs/training.svg";
   private static final String STORE = "scripts/bench.d/published.json";
 
   private static final String COMPARED =
@@ -103,9 +104,35 @@ class PublishTest {
     assertThat(publish(figures("abc1234", uses)).exit()).isZero();
     assertThat(read(PAGE))
         .containsOnlyOnce("send weights")
-        .contains("| 2 s, 65 MiB | 1 s, 64 MiB | 4 s, 128 MiB | 8 s, 67 MiB |");
-    assertThat(read(README)).contains("| 0.5× | 2.0× the file on each host |", "| 0.1×; 0.2× |");
-    assertThat(read(README)).contains("| 0.3× | 1.0× the file; 1.5× once it is read |");
+        .contains("| 2 s, 65 MiB | 1 s, 64 MiB | 4 s, 128 MiB | 8 s, 67 MiB |")
+        .contains("| 0.5× | 2.0× the file on each host |", "| 0.1×; 0.2× |")
+        .contains("| 0.3× | 1.0× the file; 1.5× once it is read |");
+    assertThat(read(README)).containsSubsequence("`/dev/shm` is", "0.3×", "0.5×", "0.1×", "0.2×");
+  }
+
+  @Test
+  void aCaseOfTheTrainingReplacesOnlyItself() throws Exception {
+    String way =
+        """
+        "training_small_50_%s": {"s": %d, "first_step_s": 1, "first_epoch_s": 2, "later_epoch_s": %d,
+                                 "saving_s": 4, "end_s": 5, "sent_MiB": 6},
+        """;
+    String training =
+        way.formatted("direct", 900, 9)
+            + way.formatted("staged", 1200, 3)
+            + way.formatted("regionfs", 600, 3)
+            + """
+            "training_small_50": {"ratio": 1.5, "at_least": 2}, "training_small_50_over_staged": {"ratio": 2},
+            "training_small_50_reads": {"ratio": 1.05, "at_most": 1.1}
+            """;
+    assertThat(publish(figures("abc1234", training)).exit()).isZero();
+
+    assertThat(read(PAGE))
+        .contains("| small | 50 Mbit/s | 1.5× (target 2×) | 2× | 3× | 1.05× |")
+        .contains("| small | 50 Mbit/s | staged | 1,200 | 1 | 2 | 3 | 4 | 5 | 6 |")
+        .contains("| large | unlimited | regionfs |")
+        .doesNotContain("| small_50 |");
+    assertThat(read(TRAINING)).containsSubsequence("900 s", "1,200 s", "600 s");
   }
 
   @Test
@@ -123,7 +150,7 @@ class PublishTest {
   void thePagesShowTheStoredFigures() throws Exception {
     assertThat(publish().exit()).isZero();
 
-    for (String name : List.of(PAGE, README, CHART, "docs/scaling.svg")) {
+    for (String name : List.of(PAGE, README, CHART, TRAINING, "docs/scaling.svg")) {
       assertThat(read(name)).isEqualTo(Files.readString(Path.of(name)));
     }
   }

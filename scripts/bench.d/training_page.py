@@ -1,0 +1,55 @@
+"""The manual's tables and picture of 'scripts/bench training'."""
+
+from typing import Any
+
+import chart
+from page_text import number, table, times
+from rows import TRAINING_INPUTS, TRAINING_LINKS, TRAINING_WAYS
+
+Figures = dict[str, dict[str, Any]]
+
+CASE = ("Data set", "Server's link")
+COSTS = {
+    "s": "Whole job, s", "first_step_s": "To the first step", "first_epoch_s": "First epoch", "later_epoch_s": "A later epoch",
+    "saving_s": "Stalls for saving", "end_s": "End", "sent_MiB": "From the server, MiB"}
+
+
+def speed_ups(figures: Figures) -> str:
+    def ratio(name: str) -> str:
+        values = figures[name]
+        return times(round(values["ratio"], 2)) + (f" (target {times(values['at_least'])})" if "at_least" in values else "")
+
+    def later(case: str) -> str:
+        return times(round(figures[f"{case}_direct"]["later_epoch_s"] / figures[f"{case}_regionfs"]["later_epoch_s"], 2))
+
+    lines = []
+    for inputs in TRAINING_INPUTS:
+        for link, rate in TRAINING_LINKS.items():
+            case = f"training_{inputs}_{link}"
+            lines.append([inputs, rate, ratio(case), ratio(f"{case}_over_staged"), later(case), ratio(f"{case}_reads")])
+    return table([*CASE, "Speed vs. direct", "Speed vs. staged", "A later epoch vs. direct", "Bytes read vs. inputs"], lines)
+
+
+def costs(figures: Figures) -> str:
+    return table([*CASE, "Way", *COSTS.values()], [
+        [inputs, rate, way, *(number(round(figures[f"training_{inputs}_{link}_{way}"][cost], 1)) for cost in COSTS)]
+        for inputs in TRAINING_INPUTS for link, rate in TRAINING_LINKS.items() for way in TRAINING_WAYS])
+
+
+def section(figures: Figures) -> list[str]:
+    note = (
+        "[The example job](examples/training) resumes on four hosts and trains for four epochs, "
+        "[in three ways](#the-training-benchmark). The time runs from its submission to its end, when the last checkpoint is "
+        "on the server. Each figure is from one run.")
+    return ["## A training job", note, speed_ups(figures), costs(figures)]
+
+
+def picture(figures: Figures) -> str:
+    def jobs(case: str) -> list[chart.Duration]:
+        ways = {label: figures[f"training_{case}_{way}"] for way, label in TRAINING_WAYS.items()}
+        return [chart.Duration(label, way["s"], way["first_step_s"]) for label, way in ways.items()]
+
+    return chart.draw_durations({
+        title: {f"server's link: {rate}": jobs(f"{inputs}_{link}") for link, rate in TRAINING_LINKS.items()}
+        for inputs, title in TRAINING_INPUTS.items()},
+        "From submission to the last durable checkpoint, for four epochs on four hosts. The pale part ends with the first step.")
