@@ -202,9 +202,9 @@ def headlines(figures: Figures, groups: Groups) -> str:
         return f"{mean(ratios)} (mean of {len(ratios)}; worst {times(min(ratios))})"
 
     peers = table(["Use", "Compared with", "Speed"], [
-        ["Programs, such as `git` and SQLite, without root", "the fastest of GlusterFS, MooseFS and sshfs",
-         group("programs_sed", USER)],
-        ["Two hosts work in one directory, as root", "the faster of GlusterFS and MooseFS", group("jobs_two_log", "regionfs")]])
+        ["Programs on one host, such as `git` and SQLite, without root",
+         "the fastest of GlusterFS, MooseFS and sshfs", group("programs_sed", USER)],
+        ["Jobs on 2 hosts that share one directory, as root", "the faster of GlusterFS and MooseFS", group("jobs_two_log", "regionfs")]])
     checkpoint, weights, first, second = (
         use(figures, flow) for flow in ("checkpoint_write", "weights", "cache_epoch", "cache_epoch_again"))
     return (
@@ -220,14 +220,17 @@ def alternatives(figures: Figures) -> list[str]:
         ours, plain = (sum(figures[f"uses_{flow}_{USER}"][key] for flow in flows) for key in ("regionfs_MiB", "tmpfs_MiB"))
         return f"{ours / plain:.1f}×"
 
-    note = "These are an ordinary user's figures. Above 1×, RegionFS is faster than what that user would do instead."
+    note = (
+        "These are an ordinary user's figures. Above 1×, RegionFS is faster than what that user would do instead. "
+        "A plain copy wins on a fast link. It loses when many hosts share one server's link, as in the second row.")
     return ["## Against plain copies", note, table(["Use", "Instead", "Speed", "Memory"], [
         ["Send weights to a host, and map them", "a copy into its `/dev/shm`", use(figures, "weights"),
          f"{memory('weights')} the file on each host"],
         ["Read weights on eight hosts, at 100 Mbit/s each", "each copies from one server",
          times(figures["scaling_weights_8"]["ratio"]), ""],
         ["Read a data set from a loaded cache, shuffled: first and second epoch", "a finished copy in each host's `/dev/shm`",
-         f"{use(figures, 'cache_epoch')}; {use(figures, 'cache_epoch_again')}", "one copy in the cluster, and page cache"],
+         f"{use(figures, 'cache_epoch')}; {use(figures, 'cache_epoch_again')}",
+         "the data set once in the cluster, and what each host has read in its page cache"],
         ["Write a checkpoint", "`/dev/shm`", use(figures, "checkpoint_write"),
          f"{memory('checkpoint_write')} the file; {memory('checkpoint_write', 'checkpoint_read')} once it is read"],
         ["Send it to a bucket from eight hosts, at 100 Mbit/s each", "rclone on each host",

@@ -17,7 +17,7 @@ COSTS = {
 def speed_ups(figures: Figures) -> str:
     def ratio(name: str) -> str:
         values = figures[name]
-        return times(round(values["ratio"], 2)) + (f" (target {times(values['at_least'])})" if "at_least" in values else "")
+        return times(round(values["ratio"], 2)) + (f" (goal {times(values['at_least'])})" if "at_least" in values else "")
 
     def later(case: str) -> str:
         return times(round(figures[f"{case}_direct"]["later_epoch_s"] / figures[f"{case}_regionfs"]["later_epoch_s"], 2))
@@ -27,7 +27,7 @@ def speed_ups(figures: Figures) -> str:
         for link, rate in TRAINING_LINKS.items():
             case = f"training_{inputs}_{link}"
             lines.append([inputs, rate, ratio(case), ratio(f"{case}_over_staged"), later(case), ratio(f"{case}_reads")])
-    return table([*CASE, "Speed vs. direct", "Speed vs. staged", "A later epoch vs. direct", "Bytes read vs. inputs"], lines)
+    return table([*CASE, "Speed vs. direct", "Speed vs. staged", "A later epoch's speed vs. direct", "Bytes read"], lines)
 
 
 def costs(figures: Figures) -> str:
@@ -40,7 +40,9 @@ def section(figures: Figures) -> list[str]:
     note = (
         "[The example job](examples/training) resumes on four hosts and trains for four epochs, "
         "[in three ways](#the-training-benchmark). The time runs from its submission to its end, when the last checkpoint is "
-        "on the server. Each figure is from one run.")
+        "on the server. Each figure is from one run. RegionFS misses its goals against the direct way, mostly because of "
+        "[its start](#what-limits-the-speed). *Bytes read* compares what the server has sent to RegionFS with the inputs and "
+        "the checkpoint to resume from.")
     return ["## A training job", note, speed_ups(figures), costs(figures)]
 
 

@@ -128,7 +128,7 @@ class PublishTest {
     assertThat(publish(figures("abc1234", training)).exit()).isZero();
 
     assertThat(read(PAGE))
-        .contains("| small | 50 Mbit/s | 1.5× (target 2×) | 2× | 3× | 1.05× |")
+        .contains("| small | 50 Mbit/s | 1.5× (goal 2×) | 2× | 3× | 1.05× |")
         .contains("| small | 50 Mbit/s | staged | 1,200 | 1 | 2 | 3 | 4 | 5 | 6 |")
         .contains("| large | unlimited | regionfs |")
         .doesNotContain("| small_50 |");
