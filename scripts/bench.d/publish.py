@@ -204,7 +204,8 @@ def headlines(figures: Figures, groups: Groups) -> str:
     peers = table(["Use", "Compared with", "Speed"], [
         ["Programs on one host, such as `git` and SQLite, without root",
          "the fastest of GlusterFS, MooseFS and sshfs", group("programs_sed", USER)],
-        ["Jobs on 2 hosts that share one directory, as root", "the faster of GlusterFS and MooseFS", group("jobs_two_log", "regionfs")]])
+        ["Jobs on 2 hosts that share one directory, as root", "the faster of GlusterFS and MooseFS",
+         group("jobs_two_log", "regionfs")]])
     checkpoint, weights, first, second = (
         use(figures, flow) for flow in ("checkpoint_write", "weights", "cache_epoch", "cache_epoch_again"))
     return (
