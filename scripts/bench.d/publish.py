@@ -19,7 +19,8 @@ import chart
 import training_page
 from page_text import number, table, times
 from rows import (
-    ALWAYS_SHOWN, JOB_CLUSTERS, JOBS, NEVER_SHOWN, PEERS, SCALING, SCALING_HOSTS, SECTIONS, SEVERAL_HOSTS, USES, Section)
+    ALWAYS_SHOWN, JOB_CLUSTERS, JOBS, NEVER_SHOWN, PEERS, SCALING, SCALING_HOSTS, SECTIONS, SEVERAL_HOSTS, USES, Figures,
+    Section)
 
 BEGIN, END = "<!-- figures: written by scripts/bench.d/publish.py -->\n", "<!-- end of figures -->\n"
 STORE = "scripts/bench.d/published.json"
@@ -96,8 +97,6 @@ class Row:
 
 # By the name of a part: its "origin", its "command" and its "rows".
 Parts = dict[str, dict[str, Any]]
-# The values of each row, by its name.
-Figures = dict[str, dict[str, Any]]
 # The rows that have a peer, by the title of their group.
 Groups = dict[str, list[Row]]
 
@@ -306,12 +305,11 @@ def origins(parts: Parts) -> str:
     return "\n".join(f"- {origin}: {', '.join(sorted(names))}" for origin, names in commands.items())
 
 
-def page(parts: Parts, rows: Sequence[Row], groups: Groups) -> str:
-    figures = figures_of(parts)
+def page(figures: Figures, rows: Sequence[Row], groups: Groups, runs: str) -> str:
     return "\n\n".join([
         summary(groups), *training_page.section(figures), *alternatives(figures), *uses(figures), *jobs(rows), *programs(rows),
         *features(rows),
-        "The figures come from these runs of `scripts/bench`:", origins(parts)])
+        "The figures come from these runs of `scripts/bench`:", runs])
 
 
 def bar(row: Row) -> chart.Bar:
@@ -337,7 +335,7 @@ def publish(files: Sequence[Path], top: Path) -> None:
     performance, readme = top / "docs/performance.md", top / "README.md"
     texts = {
         top / STORE: json.dumps(parts, indent=1) + "\n",
-        performance: with_figures(performance, page(parts, rows, groups)),
+        performance: with_figures(performance, page(figures, rows, groups, origins(parts))),
         readme: with_figures(readme, headlines(figures, groups)),
         top / "docs/scaling.svg": scaling(figures),
         top / "docs/training.svg": training_page.picture(figures),

@@ -5,6 +5,10 @@ Name a new row PART_..., and put the unit into the names of its values, as in tm
 """
 
 from dataclasses import dataclass, field
+from typing import Any
+
+# The values of each row, by its name.
+Figures = dict[str, dict[str, Any]]
 
 PEERS = {"glusterfs": "GlusterFS", "moosefs": "MooseFS", "sshfs": "sshfs"}
 

@@ -1,12 +1,8 @@
 """The manual's tables and picture of 'scripts/bench training'."""
 
-from typing import Any
-
 import chart
 from page_text import number, table, times
-from rows import TRAINING_INPUTS, TRAINING_LINKS, TRAINING_WAYS
-
-Figures = dict[str, dict[str, Any]]
+from rows import TRAINING_INPUTS, TRAINING_LINKS, TRAINING_WAYS, Figures
 
 CASE = ("Data set", "Server's link")
 COSTS = {
