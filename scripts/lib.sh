@@ -108,6 +108,9 @@ is_current() {
   [ -e "$1" ] && [ -z "$(find "$top/src" "$top/pom.xml" -newer "$1" ! -name '*.pyc' \( -type f -o ! -path '*/src/test/resources*' \) -print -quit)" ]
 }
 
+# With -q alone, a build that fails for a warning does not show the warning.
+maven_quietly=(-q -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.compiler=warn)
+
 # compile_tests CLASS: compiles the tests unless this class of them, a path without its suffix, is newer than the sources.
 # Also writes their class path.
 compile_tests() {
@@ -116,7 +119,7 @@ compile_tests() {
   if is_current "$class" && [ "$path" -nt "$top/pom.xml" ]; then return 0; fi
   say "compiling the tests"
   log=$(mktemp)
-  if ! (cd "$top" && mvn -B -q -ntp -Dspotless.check.skip=true -Djacoco.skip=true test-compile dependency:build-classpath) \
+  if ! (cd "$top" && mvn -B -ntp "${maven_quietly[@]}" -Dspotless.check.skip=true -Djacoco.skip=true test-compile dependency:build-classpath) \
     </dev/null >"$log" 2>&1; then
     cat "$log" >&2
     rm -f "$log"
