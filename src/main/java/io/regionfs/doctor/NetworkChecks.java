@@ -30,23 +30,20 @@ record NetworkChecks(ExaminedMachine machine) {
   }
 
   private Finding namespaces() {
+    if (machine.uid() != 0) {
+      return Finding.ok("namespaces", "not needed to mount; only root can make hosts for tests");
+    }
     Path ip =
         Stream.of("usr/sbin/ip", "sbin/ip", "usr/bin/ip", "bin/ip")
             .map(machine::path)
             .filter(path -> Files.exists(path, LinkOption.NOFOLLOW_LINKS))
             .findFirst()
             .orElse(null);
-    if (ip == null) {
-      return Finding.warn(
-          "namespaces",
-          "no ip program: scripts/cluster cannot make hosts (not needed to mount)",
-          "apt-get install iproute2");
-    }
-    return machine.uid() == 0
+    return ip != null
         ? Finding.ok("namespaces", ip + ", root: scripts/cluster can make hosts")
         : Finding.warn(
             "namespaces",
-            "not root: scripts/cluster cannot make hosts (not needed to mount)",
-            "run scripts/cluster as root");
+            "no ip program: scripts/cluster cannot make hosts (not needed to mount)",
+            "apt-get install iproute2");
   }
 }

@@ -79,7 +79,7 @@ public final class Claim implements AutoCloseable {
       target.create(own, new byte[0]);
       isAnnounced = true;
     } catch (IOException e) {
-      if (!GenerationWriter.isFull(e)) {
+      if (!Target.isFull(e)) {
         throw e;
       }
     }

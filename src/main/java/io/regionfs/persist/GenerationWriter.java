@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -17,11 +16,6 @@ import java.util.stream.Stream;
  * file twice nor fill the target. For one thread at a time.
  */
 final class GenerationWriter {
-  /** Java gives no errno, and each S3 server has its own code. */
-  private static final Pattern FULL =
-      Pattern.compile(
-          "(?i)no space left|quota ?exceeded|storage ?full|insufficient ?(storage|capacity)|minimum free");
-
   private final Target target;
   private final Pruner pruner;
 
@@ -87,10 +81,6 @@ final class GenerationWriter {
           needed.stream().map(Manifest.Entry::key).collect(Collectors.toSet()),
           key -> Keys.passOf(key).filter(failedPasses::contains).isPresent());
     }
-  }
-
-  static boolean isFull(IOException failure) {
-    return FULL.matcher(String.valueOf(failure.getMessage())).find();
   }
 
   /**

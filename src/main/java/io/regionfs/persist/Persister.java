@@ -180,7 +180,7 @@ public final class Persister implements AutoCloseable {
         }
       } catch (IOException e) {
         boolean wasOvertaken = e instanceof GenerationWriter.OvertakenException;
-        boolean mayHelp = wasOvertaken || (GenerationWriter.isFull(e) && makeRoom(base));
+        boolean mayHelp = wasOvertaken || (Target.isFull(e) && makeRoom(base));
         if (!mayHelp || passes >= MOST_PASSES) {
           throw e;
         }

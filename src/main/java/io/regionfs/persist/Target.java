@@ -9,6 +9,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 
 /**
  * Where generations are stored. Keys are relative paths. {@code toString} is the name that the user
@@ -18,6 +19,14 @@ public interface Target extends Closeable {
   /** Gives the bytes of a file, in order. */
   interface Source {
     void fill(ByteBuffer into) throws IOException;
+  }
+
+  /** Java gives no errno, and each S3 server has its own code. */
+  static boolean isFull(IOException failure) {
+    return Pattern.compile(
+            "(?i)no space left|quota ?exceeded|storage ?full|insufficient ?(storage|capacity)|minimum free")
+        .matcher(String.valueOf(failure.getMessage()))
+        .find();
   }
 
   /**

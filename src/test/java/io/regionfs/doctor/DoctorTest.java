@@ -31,6 +31,15 @@ class DoctorTest {
         .allSatisfy(finding -> assertThat(finding.advice()).isNotEmpty());
   }
 
+  @ParameterizedTest
+  @CsvSource({"0, WARN", "1000, OK"})
+  void onlyRootIsAdvisedOnNamespaces(int uid, Verdict verdict) {
+    assertThat(new NetworkChecks(new ExaminedMachine(directory, uid, false, Map.of())).examine())
+        .filteredOn(finding -> finding.check().equals("namespaces"))
+        .extracting(Finding::verdict)
+        .containsExactly(verdict);
+  }
+
   private List<Finding> onLinux(String release, String without) throws IOException {
     Path settings = Files.createDirectories(directory.resolve("proc/sys/kernel"));
     Files.writeString(settings.resolve("osrelease"), release);

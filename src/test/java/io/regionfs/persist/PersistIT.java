@@ -2,6 +2,7 @@ package io.regionfs.persist;
 
 import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.bucket.S3Server;
 import io.regionfs.posix.DurableFiles;
@@ -248,6 +249,20 @@ class PersistIT {
         stat -c %a job job/step""";
     assertThat(shell.run("sh", "-ec", script, Shell.REGIONFS, top).succeeded().out())
         .endsWith("500\n500\n");
+  }
+
+  @Test
+  @Tag("full")
+  void aFullTargetIsReportedWithItsCure() throws Exception {
+    assumeThat(shell.run("unshare", "-rm", "true").exit()).as("a mount namespace").isZero();
+    String script =
+        """
+        cd "$1"; mkdir job disk; seq 400000 >job/shard
+        mount -t tmpfs -o size=1m small disk
+        "$0" persist job disk""";
+    Shell.Result result = shell.run("unshare", "-rm", "sh", "-ec", script, Shell.REGIONFS, top);
+    assertThat(result.exit()).isOne();
+    assertThat(result.err()).contains("make room in the target");
   }
 
   @Test

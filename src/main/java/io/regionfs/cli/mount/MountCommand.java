@@ -127,7 +127,8 @@ public final class MountCommand implements Callable<Integer> {
       paramLabel = "SIZE",
       description =
           "The most memory to lend: 512M, 4G, or 50%% of the host's memory (of the cgroup's limit, if"
-              + " that is lower). Default: half of the free space in the memory directory.")
+              + " that is lower). Default: half of the free space in the memory directory, or of the"
+              + " cgroup's free memory if that is less.")
   private @Nullable String memory;
 
   @Option(

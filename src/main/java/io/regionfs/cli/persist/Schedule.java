@@ -321,9 +321,11 @@ public final class Schedule implements AutoCloseable {
       return "%s: leave it out with %s, or have the program write a new file and rename it"
           .formatted(failure.getMessage(), output.excludeOption);
     }
-    return failure instanceof IOException io
-        ? Directories.explain(io)
-        : "internal error: " + failure;
+    if (failure instanceof IOException io) {
+      String cure = Target.isFull(io) ? ": make room in the target, or choose a larger one" : "";
+      return Directories.explain(io) + cure;
+    }
+    return "internal error: " + failure;
   }
 
   private Report report(Persister.Outcome outcome, Progress sent, long start) {

@@ -18,7 +18,7 @@ final class UpOptions {
       paramLabel = "SIZE",
       description =
           "The most memory that each host lends: 4G, or 50%% of its memory. Default: half of the"
-              + " free space in the memory directory.")
+              + " free space in the memory directory, or of the job's free memory if that is less.")
   private @Nullable String memory;
 
   @Option(
