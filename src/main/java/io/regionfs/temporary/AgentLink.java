@@ -60,7 +60,11 @@ final class AgentLink {
   /** Completes with the agent's goodbye, or fails with the reason why the connection has ended. */
   private final CompletableFuture<String> end = new CompletableFuture<>();
 
+  private final AtomicLong messages = new AtomicLong();
   private volatile long progress;
+
+  /** What was on stderr before the agent's first message cannot be why the connection ends. */
+  private volatile long startErrorBytes;
 
   /**
    * @param cure for an exit code of the shell's process
@@ -111,6 +115,15 @@ final class AgentLink {
             });
   }
 
+  boolean hasEnded() {
+    return end.isDone();
+  }
+
+  /** How many the agent has sent. A living one sends a {@link AgentCall#HEARTBEAT}. */
+  long messages() {
+    return messages.get();
+  }
+
   /** Bytes that the agent has listed or copied. */
   long progress() {
     return progress;
@@ -149,6 +162,9 @@ final class AgentLink {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
         int start = line.indexOf(AgentCall.PREFIX + "{");
         if (start >= 0) {
+          if (messages.getAndIncrement() == 0) {
+            startErrorBytes = errors.length();
+          }
           String json = line.substring(start + AgentCall.PREFIX.length());
           hear(Json.convert(Json.parseObject(json), AgentCall.Message.class));
           printed = "";
@@ -205,7 +221,7 @@ final class AgentLink {
   /** The last lines of stdout and stderr, and a cure. */
   private String whyEnded(String printed) throws IOException, InterruptedException {
     String advice = process.waitFor(5, TimeUnit.SECONDS) ? cure.apply(process.exitValue()) : "";
-    byte[] tail = new byte[(int) Math.min(ERROR_BYTES, errors.length())];
+    byte[] tail = new byte[(int) Math.min(ERROR_BYTES, errors.length() - startErrorBytes)];
     errors.seek(errors.length() - tail.length);
     errors.readFully(tail);
     String said =

@@ -22,9 +22,6 @@ import java.util.function.Function;
 public final class Agents implements AutoCloseable {
   public static final AgentCall.Empty NOTHING = new AgentCall.Empty();
 
-  /** Deadlines count these waits and not the clock, so a command may be suspended with Ctrl-Z. */
-  private static final long TICK_MILLIS = 200;
-
   /** After one host has failed, others have this long to fail for a reason of their own. */
   private static final Duration GRACE = Duration.ofSeconds(3);
 
@@ -70,20 +67,9 @@ public final class Agents implements AutoCloseable {
         "connecting", hosts, AgentCall.OPEN, host -> Objects.requireNonNull(requests.get(host)));
   }
 
-  /** Reports at once each connection that breaks while the condition holds. */
-  public void reportBreaks(BooleanSupplier wanted) {
-    links.forEach(
-        (host, link) ->
-            link.whenBroken(
-                reason -> {
-                  if (wanted.getAsBoolean()) {
-                    String fate =
-                        launcher.jobOf(host).isEmpty()
-                            ? " leaves, and tries to move its files to the other hosts: "
-                            : " has lost its step, and with it the files that only this host had: ";
-                    reporter.say(host + fate + reason);
-                  }
-                }));
+  /** Reports the hosts that fall silent or lose their connection while the condition holds. */
+  public void watchHosts(BooleanSupplier wanted) {
+    new HostWatch(links, launcher, reporter, wanted).start();
   }
 
   /** Waits for every host. */
@@ -165,7 +151,7 @@ public final class Agents implements AutoCloseable {
                 + (bytes > 0 ? ", " + Sizes.format(bytes) + " so far" : "")
                 + ": waiting for "
                 + Reporter.some(waiting));
-        if (!answers.tryAcquire(TICK_MILLIS, TimeUnit.MILLISECONDS)) {
+        if (!answers.tryAcquire(Silence.TICK_MILLIS, TimeUnit.MILLISECONDS)) {
           for (String host : waiting) {
             if (silences
                 .computeIfAbsent(host, key -> new Silence())
@@ -175,25 +161,13 @@ public final class Agents implements AutoCloseable {
           }
           boolean failed =
               sent.values().stream().anyMatch(CompletableFuture::isCompletedExceptionally);
-          sinceFailure += failed && grace.compareTo(timeout) < 0 ? TICK_MILLIS : 0;
+          sinceFailure += failed && grace.compareTo(timeout) < 0 ? Silence.TICK_MILLIS : 0;
         }
       }
     } finally {
       reporter.endStep();
     }
     return results(sent);
-  }
-
-  /** How long a host has made no progress. */
-  private static final class Silence {
-    private long bytes;
-    private long millis;
-
-    boolean exceeds(Duration timeout, long bytesNow) {
-      millis = bytesNow == bytes ? millis + TICK_MILLIS : 0;
-      bytes = bytesNow;
-      return millis >= timeout.toMillis();
-    }
   }
 
   private static CommandException silent(String step, Duration timeout) {

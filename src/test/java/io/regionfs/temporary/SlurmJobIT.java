@@ -155,6 +155,24 @@ class SlurmJobIT {
 
   @Test
   @Tag("full")
+  void aSilentHostIsNamedBeforeSlurmNotices() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job = new BatchJob(hosts, TRAIN);
+      job.submit();
+      awaitStep(job, 0);
+      hosts.on("login", "ip link set gpu02 down").succeeded();
+      job.awaitLog("gpu02 has not answered for 30 s");
+      hosts.on("login", "ip link set gpu02 up").succeeded();
+      job.awaitLog("gpu02 answers again");
+      job.run("scancel --batch --signal=TERM 1");
+      job.resume();
+      awaitStep(job, 1);
+      assertThat(job.log()).doesNotContain("gpu01 has not answered", "has lost its step");
+    }
+  }
+
+  @Test
+  @Tag("full")
   void whatAKilledRunHasLeftDoesNotStopTheNext() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       BatchJob job = new BatchJob(hosts, TRAIN);

@@ -207,7 +207,7 @@ public final class RunCommand implements Callable<Integer> {
     String mountPoint = cluster.plan().mountPoint();
     agents.reporter().say(cluster.text());
     AtomicBoolean running = new AtomicBoolean(true);
-    agents.reportBreaks(running::get);
+    agents.watchHosts(running::get);
     persisted.start(agents, cluster.hosts());
     int exitCode =
         process.run(

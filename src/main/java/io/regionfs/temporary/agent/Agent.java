@@ -43,8 +43,7 @@ public final class Agent {
   /** In this time an sshd that has closed stdin closes stdout too. */
   private static final long CLOSING_MILLIS = 100;
 
-  /** TCP notices a lost peer only when it has something to send. */
-  private static final int HEARTBEAT_TICKS = 20;
+  private static final long HEARTBEAT_TICKS = AgentCall.HEARTBEAT.toMillis() / TICK_MILLIS;
 
   /** The watchdog of 'run' starts Java, and waits 10 s after each of two signals. */
   private static final Duration LONGEST_WATCHDOG = Duration.ofSeconds(30);
@@ -78,7 +77,6 @@ public final class Agent {
   private final PortProbe ports = new PortProbe();
   private final TreeCopy copier = new TreeCopy(progress);
   private volatile @Nullable HostShare share;
-  private volatile boolean beats;
   private volatile boolean warned;
   private final CountDownLatch dismissed = new CountDownLatch(1);
   private volatile AgentCall.@Nullable Watchdog watchdog;
@@ -89,7 +87,6 @@ public final class Agent {
     answer(
         AgentCall.OPEN,
         self -> {
-          beats = self.job().isEmpty(); // Slurm watches its hosts itself
           if (!self.job().isEmpty()) {
             Signals.register("TERM", () -> endWithJob(self.job()));
           }
@@ -276,7 +273,7 @@ public final class Agent {
       for (long tick = 1; ; tick++) {
         TimeUnit.MILLISECONDS.sleep(TICK_MILLIS);
         long now = progress.get();
-        if (now != told || (beats && tick % HEARTBEAT_TICKS == 0)) {
+        if (now != told || tick % HEARTBEAT_TICKS == 0) {
           send(new AgentCall.Message(null, null, null, null, now, null));
           told = now;
         }

@@ -17,6 +17,12 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /** Precedes each message of an agent. Other lines are those of a login script or of the JVM. */
   public static final String PREFIX = "regionfs-agent ";
 
+  /**
+   * An agent sends a message at least so often. That shows that its host lives, and TCP notices a
+   * lost peer only when it has something to send.
+   */
+  public static final Duration HEARTBEAT = Duration.ofSeconds(10);
+
   private static final Duration SHORT = Duration.ofSeconds(60);
   private static final Duration LONG = Duration.ofMinutes(5);
 

@@ -1,0 +1,78 @@
+package io.regionfs.temporary;
+
+import io.regionfs.temporary.agent.AgentCall;
+import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Tells the user about hosts that fail while a command runs. It only reports: a host that is silent
+ * may come back, and Slurm or TCP takes minutes to give it up.
+ */
+final class HostWatch {
+  private static final Duration SILENCE = AgentCall.HEARTBEAT.multipliedBy(3);
+
+  private final Map<String, AgentLink> links;
+  private final Launcher launcher;
+  private final Reporter reporter;
+  private final BooleanSupplier wanted;
+
+  /**
+   * @param wanted the watch ends when this is false
+   */
+  HostWatch(
+      Map<String, AgentLink> links, Launcher launcher, Reporter reporter, BooleanSupplier wanted) {
+    this.links = Map.copyOf(links);
+    this.launcher = launcher;
+    this.reporter = reporter;
+    this.wanted = wanted;
+  }
+
+  void start() {
+    links.forEach((host, link) -> link.whenBroken(reason -> reportBreak(host, reason)));
+    DaemonThreads.start(this::reportSilences, "host-watch");
+  }
+
+  private void reportBreak(String host, String reason) {
+    if (wanted.getAsBoolean()) {
+      String fate =
+          launcher.jobOf(host).isEmpty()
+              ? " leaves, and tries to move its files to the other hosts: "
+              : " has lost its step, and with it the files that only this host had: ";
+      reporter.say(host + fate + reason);
+    }
+  }
+
+  private void reportSilences() {
+    Map<String, Silence> silences = new HashMap<>();
+    Set<String> reported = new HashSet<>();
+    try {
+      while (wanted.getAsBoolean()) {
+        links.forEach(
+            (host, link) -> {
+              Silence silence = silences.computeIfAbsent(host, key -> new Silence());
+              boolean silent = silence.exceeds(SILENCE, link.messages());
+              if (!link.hasEnded() && (silent ? reported.add(host) : reported.remove(host))) {
+                reporter.say(silent ? warning(host) : host + " answers again");
+              }
+            });
+        TimeUnit.MILLISECONDS.sleep(Silence.TICK_MILLIS);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private String warning(String host) {
+    String next =
+        launcher.jobOf(host).isEmpty()
+            ? "check that it is up and can be reached"
+            : "if it is down, Slurm notices that after its SlurmdTimeout, usually 5 minutes";
+    return "%s has not answered for %d s: %s".formatted(host, SILENCE.toSeconds(), next);
+  }
+}
