@@ -19,6 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -173,7 +174,9 @@ public final class Copier implements AutoCloseable {
     @SuppressWarnings("try") // the guard works by itself
     private void send(int root, List<Manifest.Entry> files, String plan) throws IOException {
       String unshared = target + " lacks the plan of the pass: give all hosts the same target";
-      byte[] planned = target.read(plan).orElseThrow(() -> new IOException(unshared));
+      if (target.read(plan).isEmpty()) {
+        throw new IOException(unshared);
+      }
       Map<String, HeldFile> held = new ConcurrentHashMap<>();
       try {
         HoldPolicy policy = new HoldPolicy();
@@ -190,8 +193,16 @@ public final class Copier implements AutoCloseable {
       } finally {
         held.values().forEach(HeldFile::close);
         if (target.read(plan).isEmpty()) {
-          target.create(plan, planned); // the pass was pruned before our last files arrived
+          takeBack(held.keySet());
         }
+      }
+    }
+
+    /** The pass was pruned before our last files arrived, and no plan names them any more. */
+    private void takeBack(Set<String> keys) throws IOException {
+      done.clear();
+      for (String key : keys) {
+        target.delete(key);
       }
     }
 

@@ -26,6 +26,7 @@ final class Copiers implements AutoCloseable {
   private static final Duration POLL = Duration.ofMillis(25);
   private static final Duration BEAT_POLL = Duration.ofSeconds(1);
   private static final Duration LONGEST_SILENCE = Duration.ofSeconds(8);
+  private static final String SILENT = "it does not answer";
 
   /** A cache lease of a host that has just died delays an answer by up to 2.5 s. */
   private static final Duration ROLL_CALL = Duration.ofSeconds(3);
@@ -54,20 +55,28 @@ final class Copiers implements AutoCloseable {
   static Copiers of(Path directory, Target target, Progress progress) {
     try {
       Optional<Mailbox> mailbox = Mailbox.find(directory, target);
-      if (mailbox.isPresent() && !allAnswer(mailbox.get())) {
-        progress.warning(
-            "",
-            "a 'persist --assist' does not answer, so its host's files are copied through this host");
+      List<MountAttributes.Host> hosts = Mailbox.hostsAt(directory);
+      Copiers copiers = new Copiers(mailbox, MountAttributes.here(hosts), progress);
+      for (String call : mailbox.isPresent() ? unansweredCalls(mailbox.get()) : Set.<String>of()) {
+        copiers.warn(receiverOf(call, hosts), SILENT);
       }
-      return new Copiers(mailbox, MountAttributes.here(Mailbox.hostsAt(directory)), progress);
+      return copiers;
     } catch (IOException e) {
       progress.warning("", "other hosts cannot assist: " + e.getMessage());
       return none();
     }
   }
 
+  private static String receiverOf(String call, List<MountAttributes.Host> hosts) {
+    return hosts.stream()
+        .map(MountAttributes.Host::name)
+        .filter(host -> call.startsWith(Mailbox.word(host)))
+        .findAny()
+        .orElse("another host");
+  }
+
   /** Removes what killed copiers have left, before transfers could delay the answers. */
-  private static boolean allAnswer(Mailbox box) throws IOException {
+  private static Set<String> unansweredCalls(Mailbox box) throws IOException {
     List<String> calls =
         box.names().stream()
             .filter(name -> name.endsWith(Mailbox.PRESENCE))
@@ -91,7 +100,7 @@ final class Copiers implements AutoCloseable {
     if (open.size() == calls.size()) {
       box.removeAll();
     }
-    return open.isEmpty();
+    return open;
   }
 
   /** Returns false if no copier of another host gets the order. */
@@ -137,7 +146,7 @@ final class Copiers implements AutoCloseable {
     if (!problem.isEmpty()) {
       progress.warning(
           host,
-          "its files are copied through this host, as its 'persist --assist' has failed: "
+          "its files are copied through this host, as its copier ('persist --assist') has failed: "
               + problem);
     }
   }
@@ -178,7 +187,7 @@ final class Copiers implements AutoCloseable {
       progress.bytes(now.bytes() - beat.bytes());
       beat = now;
       if (!box.has(name + Mailbox.ORDER) || looked - heard > LONGEST_SILENCE.toNanos()) {
-        throw new IOException("it does not answer");
+        throw new IOException(SILENT);
       }
       if (looked - moved > LONGEST_STALL.toNanos()) {
         throw new IOException("it makes no progress");

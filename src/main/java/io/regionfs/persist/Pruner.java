@@ -7,6 +7,7 @@ import io.regionfs.archive.Workers;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -86,8 +87,10 @@ record Pruner(Target target, Workers workers) {
     if (isNeeded && needed.containsAll(stored)) {
       return;
     }
+    Map<String, Long> unneeded = new HashMap<>(planned(plan));
+    unneeded.keySet().removeIf(needed::contains);
     workers.forEach(
-        planned(plan).entrySet().stream().filter(file -> !needed.contains(file.getKey())).toList(),
+        unneeded.entrySet(),
         file -> {
           if (stored.contains(file.getKey())) {
             target.delete(file.getKey());
@@ -97,6 +100,14 @@ record Pruner(Target target, Workers workers) {
         });
     if (!isNeeded) {
       target.delete(plan);
+      deleteLateArrivals(unneeded.keySet().stream().filter(key -> !stored.contains(key)).toList());
+    }
+  }
+
+  /** A writer that has still seen the plan after its last file leaves that file to us. */
+  private void deleteLateArrivals(List<String> missing) throws IOException {
+    if (!missing.isEmpty()) {
+      workers.forEach(Changes.only(missing, target.list(Keys.FILES)::containsKey), target::delete);
     }
   }
 

@@ -2,6 +2,7 @@ package io.regionfs.persist;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.archive.MountAttributes;
 import io.regionfs.testing.Polling;
@@ -14,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -142,6 +144,65 @@ class VersionedFilesTest extends PersistFixture {
     assertThat(sent.warnings()).singleElement().asString().contains("no keys");
   }
 
+  /**
+   * The pass fails on a full target and is pruned while its copier still works.
+   *
+   * @param arrival the moment of the pruning at which the copier's file arrives
+   */
+  @ParameterizedTest
+  @ValueSource(strings = {"before delete plans.*", "before abort"})
+  void aLateFileOfACopierDoesNotStayInAFullTarget(String arrival) throws Exception {
+    set("", "hosts", "here 999999999 a\nthere 999999999 b");
+    writeOn("a", "shard-a", SHARD);
+    writeOn("b", "shard-b", SHARD);
+    AtomicBoolean hasBegun = new AtomicBoolean();
+    AtomicBoolean mayArrive = new AtomicBoolean();
+    Target ofCopier =
+        new SteppedTarget(
+            target,
+            moment -> {
+              if (moment.startsWith("before create")) {
+                throw new IOException("No space left on device");
+              } else if (moment.startsWith("before write")) {
+                hasBegun.set(true);
+                Polling.await("the pass is being pruned", mayArrive::get);
+              }
+            });
+    try (Copier copier = new Copier(tree, ofCopier, "b")) {
+      copier.poll();
+      Mailbox box = Mailbox.find(tree, target).orElseThrow();
+      Target full =
+          SteppedTarget.once(
+              target,
+              "before write.*",
+              any -> {
+                Polling.await("the copier has begun", hasBegun::get);
+                throw new IOException("No space left on device");
+              });
+      Target pruned =
+          SteppedTarget.once(
+              full,
+              arrival,
+              any -> {
+                mayArrive.set(true);
+                Polling.await(
+                    "the copier has answered",
+                    () -> box.names().stream().anyMatch(name -> name.endsWith(Mailbox.ANSWER)));
+              });
+      FutureTask<Persister.Outcome> pass =
+          new FutureTask<>(() -> persist(tree, pruned, keeping(1)));
+      DaemonThreads.start(pass, "pass");
+      Polling.await(
+          "the copier has begun",
+          () -> {
+            copier.poll();
+            return hasBegun.get();
+          });
+      assertThatThrownBy(pass::get).hasMessageContaining("No space left");
+    }
+    assertThat(target.list(Keys.FILES)).isEmpty();
+  }
+
   @Test
   void aDeadCopierGetsNoOrderAndLeavesNothing() throws IOException {
     set("", "hosts", "here 999999999 a\nthere 999999999 b");
@@ -150,7 +211,7 @@ class VersionedFilesTest extends PersistFixture {
     assertThat(box.claim(Mailbox.presenceOf("b"))).isTrue();
     box.put(Mailbox.word("b") + ".1" + Mailbox.BEAT, new Mailbox.Beat(1, 1));
     persistWith(AFTER_SNAPSHOT, any -> assertThat(box.path()).doesNotExist());
-    assertThat(sent.warnings()).singleElement().asString().contains("does not answer");
+    assertThat(sent.warnings()).singleElement().asString().contains("file=b,", "does not answer");
     assertRestorable();
   }
 
