@@ -58,7 +58,8 @@ import picocli.CommandLine.Spec;
       "Run a command with a filesystem of its own: up, the command, down.",
       "%nThe command runs on this host, with $REGIONFS_MOUNT and $REGIONFS_HOSTS, and all words after its"
           + " name are its own. This host gets a mount too. The command's exit code is"
-          + " that of 'run'. A signal ends the command, and --stage-out and --persist still take place. If"
+          + " that of 'run'. Ctrl-C or SIGTERM ends the command, and --stage-out and --persist still take"
+          + " place. If Slurm ends the job, only --persist does. If"
           + " 'run' is killed, the command and the filesystem end by themselves.%n"
     },
     footer = {
@@ -340,7 +341,10 @@ public final class RunCommand implements Callable<Integer> {
       agents.reporter().say("interrupted");
     }
     if (!saved) {
-      String until = plan.job().isEmpty() ? "" : " until the job ends";
+      String until =
+          plan.job().isEmpty()
+              ? ""
+              : " until the job ends (at once, if 'run' is the job's last command)";
       List<String> remedies = new ArrayList<>(persisted.remedies());
       String step = remedies.isEmpty() ? "the stage-out" : "the last generation";
       remedies.add(downCommand(plan));
