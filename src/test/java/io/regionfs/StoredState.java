@@ -60,7 +60,14 @@ public enum StoredState {
    * beside a growing log: 1 and 3 are recent, 2 was raised to quiet later, and 4 lacks a shard and
    * is partial.
    */
-  RELEASE_0_7_0("/release-0.7.0/state.tar.gz");
+  RELEASE_0_7_0("/release-0.7.0/state.tar.gz"),
+
+  /**
+   * Of commit 825d850d, laid out as the last one. Two hosts have used copies, stripes, a quota,
+   * seals and a cache that keeps its links. target/ has three generations of checkpoints with the
+   * marker "done": 1 and 2 are quiet, and 3 lacks a shard and its marker.
+   */
+  RELEASE_0_8_0("/release-0.8.0/state.tar.gz");
 
   private final String resource;
 

@@ -49,6 +49,7 @@ class StoredStateTest {
   private static final long FINGERPRINT_OF_0_5_0 = 0xeed35f1c3d799feL;
   private static final long FINGERPRINT_OF_0_6_0 = 0x7215d42c9805b81fL;
   private static final long FINGERPRINT_OF_0_7_0 = 0x79bf1e8fd0c822d6L;
+  private static final long FINGERPRINT_OF_0_8_0 = 0xe6e3988fc1f09da5L;
 
   private static final long EXPORTED = 35;
   private static final long UNLINKED = 36;
@@ -152,6 +153,18 @@ class StoredStateTest {
     openBoth(
         StoredState.RELEASE_0_7_0,
         state -> assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_7_0));
+  }
+
+  @Test
+  void theEighthReleaseKeepsItsCacheOfADirectory() throws Exception {
+    Query caches = Query.newBuilder().setCachesAfter(0).build();
+    openBoth(
+        StoredState.RELEASE_0_8_0,
+        state -> {
+          assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_8_0);
+          assertThat(state.query(caches).getCaches().getCachesList()).hasSize(1);
+          assertThat(tree(state)).contains("/cache/sample: ", "/stripes/two: ", "/sealed/one: ");
+        });
   }
 
   /** Looks at the state of the snapshot, and at that of the log. */
