@@ -10,7 +10,9 @@ import io.regionfs.threads.DaemonThreads;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +20,6 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -43,12 +44,13 @@ public final class Watchdog implements AutoCloseable {
   /** So many nodes in a row may end early. */
   public static final int MOST_ATTEMPTS = 10;
 
-  /** How long programs wait for another node. */
+  /**
+   * How long programs wait for a node that sleeps instead of taking over. The time in which it runs,
+   * waits for a processor or a disk, or is stopped does not count.
+   */
   public static final Duration PATIENCE = Duration.ofSeconds(60);
 
   private static final String CONNECTIONS = "/sys/fs/fuse/connections";
-  private static final long START_NANOS = Duration.ofSeconds(10).toNanos();
-  private static final long POLL_NANOS = 500_000;
   private static final int STDOUT = 1;
 
   /** System calls and their arguments. Source: linux/mount.h. */
@@ -155,7 +157,9 @@ public final class Watchdog implements AutoCloseable {
     while (true) {
       Process shell = startShell(abort);
       try {
-        awaitNote(shell);
+        if (plan != null) {
+          adoptNote(shell, plan.note);
+        }
         started.complete(true);
         shell.waitFor();
       } finally {
@@ -213,14 +217,19 @@ public final class Watchdog implements AutoCloseable {
             builder.redirectOutput(ProcessBuilder.Redirect.INHERIT), fuse, STDOUT);
   }
 
-  private void awaitNote(Process shell) throws IOException {
-    long start = System.nanoTime();
-    while (plan != null && WatchdogNote.read(plan.note).watchdog() != shell.pid()) {
-      if (!shell.isAlive() || System.nanoTime() - start > START_NANOS) {
-        throw new IOException("it has not written " + plan.note);
+  /**
+   * Makes the shell's file the note. The shell does not do that itself: a slow one, whose node has
+   * died meanwhile, would displace the watchdog of a later node and then end that node's mount.
+   */
+  private static void adoptNote(Process shell, Path note) throws IOException, InterruptedException {
+    Path written = note.resolveSibling(note.getFileName() + "." + shell.pid());
+    while (WatchdogNote.read(written).watchdog() != shell.pid()) {
+      if (shell.waitFor(1, TimeUnit.MILLISECONDS)) {
+        Files.deleteIfExists(written);
+        throw new IOException("it has not written " + note);
       }
-      LockSupport.parkNanos(POLL_NANOS);
     }
+    Files.move(written, note, StandardCopyOption.ATOMIC_MOVE);
   }
 
   /** Returns a descriptor of a mount that is attached nowhere; negative for users but root. */

@@ -7,7 +7,6 @@ import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.restart.KeptConnection;
-import io.regionfs.restart.Watchdog;
 import io.regionfs.restart.WatchdogNote;
 import java.nio.file.Path;
 import java.util.List;
@@ -56,9 +55,7 @@ public final class ChosenMount {
       throw new CommandException(
           "the process of "
               + node.mountPoint()
-              + " is being restarted. Programs wait for it, at most "
-              + Watchdog.PATIENCE.toSeconds()
-              + " s: see the log in "
+              + " is being restarted. Programs wait for it: see the log in "
               + node.stateDirectory());
     }
     if (!node.isRunning() && !note.reason().isEmpty()) {

@@ -110,7 +110,7 @@ public final class RestartCommand implements Callable<Integer> {
     return ExitCodes.DONE;
   }
 
-  /** A watchdog gives up before this wait ends; a supervisor never does. */
+  /** A supervisor, or the watchdog of a slow node, goes on after this wait has ended. */
   private static RunningMounts.Entry awaitSuccessor(RunningMounts.Entry before)
       throws InterruptedException {
     RunningMounts running = RunningMounts.ofThisUser();
@@ -133,6 +133,6 @@ public final class RestartCommand implements Callable<Integer> {
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
     }
-    throw new CommandException("no new process answers: see the log in " + before.stateDirectory());
+    throw new CommandException("no new process answers yet: see the log in " + before.stateDirectory());
   }
 }
