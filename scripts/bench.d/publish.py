@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import chart
+import memory_page
 import training_page
 from page_text import number, table, times
 from rows import (
@@ -122,6 +123,8 @@ def load(file: Path) -> Parts:
         raise Refusal(f"{file} has too few rounds: measure again with --rounds {MIN_ROUNDS}")
     if "--jobs" in options:
         raise Refusal(f"{file} has only some jobs, but a mean must cover all: measure again without --jobs")
+    if "moosefs" not in options.get("--peers", "moosefs") and any(name.startswith("memory_") for name in figures):
+        raise Refusal(f"{file} has no figures of MooseFS for 'memory': measure again without --peers")
     parts: Parts = {}
     for name, values in figures.items():
         if name in NEVER_SHOWN or "_against" in name:
@@ -204,7 +207,7 @@ def headlines(figures: Figures, groups: Groups) -> str:
         ["Programs on one host, such as `git` and SQLite, without root",
          "the fastest of GlusterFS, MooseFS and sshfs", group("programs_sed", USER)],
         ["Jobs on 2 hosts that share one directory, as root", "the faster of GlusterFS and MooseFS",
-         group("jobs_two_log", "regionfs")]])
+         group("jobs_two_log", "regionfs")], *memory_page.headline(figures)])
     checkpoint, weights, first, second = (
         use(figures, flow) for flow in ("checkpoint_write", "weights", "cache_epoch", "cache_epoch_again"))
     return (
@@ -291,7 +294,8 @@ def features(rows: Sequence[Row]) -> list[str]:
     """The chosen rows without a peer, and all that have missed their target: the choice must not hide a loss."""
     by_note: dict[str, list[list[str]]] = {"": []}
     for row in rows:
-        has_table = "peer" in row.values or (row.name.startswith(("uses_", "training_")) and not row.name.endswith("_beside_c"))
+        has_table = "peer" in row.values or (
+            row.name.startswith(("uses_", "training_", "memory_")) and not row.name.endswith("_beside_c"))
         if not has_table and (row.missed or row.name in ALWAYS_SHOWN):
             by_note.setdefault(section_of(row.name).note, []).append([row.label, row.result()])
     tables = [f"{note}\n\n{table(['Measurement', 'Result'], lines)}".lstrip() for note, lines in by_note.items() if lines]
@@ -307,8 +311,8 @@ def origins(parts: Parts) -> str:
 
 def page(figures: Figures, rows: Sequence[Row], groups: Groups, runs: str) -> str:
     return "\n\n".join([
-        summary(groups), *training_page.section(figures), *alternatives(figures), *uses(figures), *jobs(rows), *programs(rows),
-        *features(rows),
+        summary(groups), *training_page.section(figures), *memory_page.section(figures), *alternatives(figures), *uses(figures),
+        *jobs(rows), *programs(rows), *features(rows),
         "The figures come from these runs of `scripts/bench`:", runs])
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import jobs_report
 import training_report
-from rows import PEERS, SCALING, SCALING_HOSTS, USES, WITHOUT_TARGET, WORKLOADS
+from rows import MEMORY, PEERS, SCALING, SCALING_HOSTS, USES, WITHOUT_TARGET, WORKLOADS
 
 out, rounds, election, target = sys.argv[1], int(sys.argv[2]), float(sys.argv[3]), sys.argv[4]
 figures = {}
@@ -322,6 +322,18 @@ def arrays() -> None:
     tokens, dense = medians.pop("tokens"), medians.pop("dense")
     figures["arrays_fill"] = {"ratio": tokens / dense, "at_least": 0.5, "MB_per_s": tokens, "dense_MB_per_s": dense}
     figures.update({f"arrays_{key}": {"ms": median} for key, median in medians.items()})
+
+
+def memory(row: str) -> None:
+    def cost(filesystem: str, key: str) -> Median:
+        return median_of(lambda r: json.loads(Path(path(f"memory/{row}.{filesystem}.{r}")).read_text().splitlines()[1])[key])
+
+    ran = [name for name in ("regionfs", "moosefs", "against") if there(f"memory/{row}.{name}.{rounds}")]
+    costs = {f"{name}_{key}": cost(name, key) for key in ("s", "wire_ratio", "daemons_s") for name in ran}
+    speed = {"ratio": costs["moosefs_s"] / costs["regionfs_s"], "at_least": 1.5} if "moosefs" in ran else {"ratio": None}
+    figures[f"memory_{row}"] = {**speed, **costs, "tmpfs_s": cost("tmpfs", "s")}
+    if row.startswith("mapreduce"):
+        figures[f"memory_{row}_wire"] = {"ratio": costs["regionfs_wire_ratio"], "at_most": 2.2}
 
 
 def transport():
@@ -644,6 +656,9 @@ if there("samples.done"):
     samples()
 if there("arrays"):
     arrays()
+for name in MEMORY:
+    if os.path.exists(path(f"memory/{name}.done")):
+        memory(name)
 if there("mapping.scan"):
     mapping()
 if there("transport.done"):

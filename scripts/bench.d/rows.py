@@ -54,6 +54,17 @@ ARRAYS = {
        for place, writer in (("home", "the home"), ("third", "a third host"))
        for name, size in (("small", "1 MiB"), ("large", "1 GiB"))}}
 
+MEMORY = {
+    "scan": "sum an array of 640 MiB",
+    "update": "add to each of its words",
+    "random": "2,000 updates of random words",
+    "random_advised": "5,000 such updates with `MADV_RANDOM`",
+    "handover": "hand over 30 buffers of 64 KiB in a mapping of 96 MiB",
+    "handover_copied": "the same with `pwrite` and `pread`",
+    "mapreduce": "map-reduce on 3 hosts, which map the tables again for each step",
+    "mapreduce_one_file": "the same, with the input in the file of the tables",
+    "mapreduce_locked": "the same, with a lock instead of a new mapping"}
+
 JOB_CLUSTERS = {
     "two": "2 hosts", "disk": "2 hosts, 3 metadata replicas on a disk", "eight": "8 hosts",
     "two_c2": "2 hosts, C2", "eight_c2": "8 hosts, C2"}
@@ -182,6 +193,8 @@ SECTIONS = (
         "truncate_1TiB": "truncate a file to 1 TiB",
         "idle_node": "memory of an idle node"}),
     Section("arrays", "Shared arrays", ARRAYS),
+    *(Section(f"memory_{row}", "Remote memory", {f"memory_{row}": label, f"memory_{row}_wire": label})
+      for row, label in MEMORY.items()),
     Section("mapping", "Local files and mappings", {
         **{f"home_{kind}_{block}": f"{text.format(size)}, rate vs. tmpfs with huge pages"
            for kind, text in (("read", "local `pread` of {}"), ("write", "local `pwrite` of {}"),

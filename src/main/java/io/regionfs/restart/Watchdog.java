@@ -45,8 +45,8 @@ public final class Watchdog implements AutoCloseable {
   public static final int MOST_ATTEMPTS = 10;
 
   /**
-   * How long programs wait for a node that sleeps instead of taking over. The time in which it runs,
-   * waits for a processor or a disk, or is stopped does not count.
+   * How long programs wait for a node that sleeps instead of taking over. The time in which it
+   * runs, waits for a processor or a disk, or is stopped does not count.
    */
   public static final Duration PATIENCE = Duration.ofSeconds(60);
 

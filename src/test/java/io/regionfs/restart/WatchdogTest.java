@@ -102,8 +102,21 @@ class WatchdogTest {
     Files.createFile(file("log"));
     shell =
         new ProcessBuilder(
-                "sh", "-c", Scripts.HOLDER, Watchdog.NAME, "abort", "note", "log", "records", "0",
-                "0", "1000", "1", "sh", "-c", nextNode)
+                "sh",
+                "-c",
+                Scripts.HOLDER,
+                Watchdog.NAME,
+                "abort",
+                "note",
+                "log",
+                "records",
+                "0",
+                "0",
+                "1000",
+                "1",
+                "sh",
+                "-c",
+                nextNode)
             .directory(directory.toFile())
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .redirectError(ProcessBuilder.Redirect.DISCARD)

@@ -136,6 +136,24 @@ class PublishTest {
   }
 
   @Test
+  void remoteMemoryShowsEachProgramAndWhereMooseFsHasFailed() throws Exception {
+    String memory =
+        """
+        "memory_scan": {"ratio": 2, "at_least": 1.5, "regionfs_s": 3, "regionfs_s_spread": 0.1, "moosefs_s": 6,
+                        "regionfs_wire_ratio": 1, "moosefs_wire_ratio": 1.25, "tmpfs_s": 0.1},
+        "memory_mapreduce": {"ratio": null, "regionfs_s": 4, "regionfs_wire_ratio": 7, "tmpfs_s": 1},
+        "memory_mapreduce_wire": {"ratio": 7, "at_most": 2.2}
+        """;
+    assertThat(publish(figures("abc1234", memory)).exit()).isZero();
+
+    assertThat(read(PAGE))
+        .contains("| sum an array of 640 MiB | 3 (10%) | 6 | 2× | 1; 1.25 | 0.1 |")
+        .containsOnlyOnce("map-reduce on 3 hosts")
+        .contains("for each step | 4 | failed | – | 7 | 1 |");
+    assertThat(read(README)).contains("under a memory limit, without root | MooseFS |");
+  }
+
+  @Test
   void aRunReplacesOnlyItsPartsAndMayHaveNewOnes() throws Exception {
     publish(figures("abc1234", COMPARED));
     assertThat(publish(figures("def5678", UNKNOWN_PART)).exit()).isZero();

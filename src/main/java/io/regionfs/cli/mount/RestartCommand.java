@@ -133,6 +133,7 @@ public final class RestartCommand implements Callable<Integer> {
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
     }
-    throw new CommandException("no new process answers yet: see the log in " + before.stateDirectory());
+    throw new CommandException(
+        "no new process answers yet: see the log in " + before.stateDirectory());
   }
 }
