@@ -7,7 +7,9 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -51,6 +53,25 @@ public final class BucketTarget implements Target {
     Map<String, Long> sizes = new HashMap<>();
     bucket.listAll(directory, object -> sizes.put(object.key(), object.size()));
     return sizes;
+  }
+
+  @Override
+  public List<String> otherKeys(int most) throws IOException {
+    List<String> keys = new ArrayList<>();
+    try {
+      String token = null;
+      do {
+        Bucket.Page page = bucket.list("", token);
+        page.objects().forEach(object -> keys.add(object.key()));
+        token = page.next();
+      } while (token != null && keys.size() < most);
+    } catch (BucketException e) {
+      if (e.kind() != BucketException.Kind.DENIED) { // keys may be limited to our directories
+        throw e;
+      }
+    }
+    keys.removeIf(key -> key.isEmpty() || key.endsWith("/") || Keys.isInOwnDirectory(key));
+    return keys;
   }
 
   @Override

@@ -9,7 +9,9 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.FileSystemException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -20,15 +22,20 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A target in a directory of any filesystem. The directories that it makes at the top are private,
@@ -54,6 +61,7 @@ public final class DirectoryTarget implements Target {
   @Override
   public Map<String, Long> list(String directory) throws IOException {
     Map<String, Long> sizes = new HashMap<>();
+    revalidate(top.resolve(directory));
     Files.walkFileTree(
         top.resolve(directory).resolve("."),
         new SimpleFileVisitor<>() {
@@ -72,13 +80,69 @@ public final class DirectoryTarget implements Target {
             }
             throw e;
           }
+
+          @Override
+          public FileVisitResult postVisitDirectory(Path listed, @Nullable IOException e)
+              throws IOException {
+            // NFS answers ESTALE if another host has removed the directory meanwhile.
+            if (e != null && !Files.notExists(listed)) {
+              throw e;
+            }
+            return FileVisitResult.CONTINUE;
+          }
         });
     return sizes;
   }
 
+  /**
+   * A client of NFS trusts the names that it has cached, and their absence, for up to a minute. It
+   * forgets them when it sees that their directory has changed.
+   */
+  private void revalidate(Path directory) {
+    Path parent = directory.getParent();
+    if (parent != null && directory.startsWith(top)) {
+      revalidate(parent);
+    }
+    try {
+      var unused = FilesAt.stat(FilesAt.AT_FDCWD, NativeText.of(directory) + "/.", true);
+    } catch (SystemCallException e) {
+      return; // it is missing, or the call that follows fails with the reason
+    }
+  }
+
+  @Override
+  public List<String> otherKeys(int most) throws IOException {
+    List<String> keys = new ArrayList<>();
+    Queue<Path> directories = new ArrayDeque<>(List.of(top));
+    int left = most;
+    while (!directories.isEmpty() && left > 0) {
+      try (DirectoryStream<Path> entries = Files.newDirectoryStream(directories.remove())) {
+        for (Iterator<Path> all = entries.iterator(); all.hasNext() && left > 0; left--) {
+          Path entry = all.next();
+          String key = top.relativize(entry).toString();
+          if (Files.isRegularFile(entry) && !Keys.isInOwnDirectory(key)) {
+            keys.add(key);
+          } else if (Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)
+              && !Keys.isInOwnDirectory(key + "/")) {
+            directories.add(entry);
+          }
+        }
+      } catch (FileSystemException | DirectoryIteratorException e) {
+        continue; // it is gone, or closed to this user as lost+found is
+      }
+    }
+    return keys;
+  }
+
   @Override
   public InputStream open(String key) throws IOException {
-    return DropBehind.newInputStream(top.resolve(key));
+    Path file = top.resolve(key);
+    try {
+      return DropBehind.newInputStream(file);
+    } catch (NoSuchFileException e) {
+      revalidate(file.resolveSibling(""));
+      return DropBehind.newInputStream(file);
+    }
   }
 
   @Override

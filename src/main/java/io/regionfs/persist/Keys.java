@@ -35,6 +35,11 @@ final class Keys {
   private static final Pattern OF_PASS =
       Pattern.compile("(?:plans|files)/((\\d{8,18})-\\p{XDigit}{16})(?:(?:\\.other)?/.+)?");
 
+  /** Also what another target has that lies below this one. */
+  private static final Pattern OWN =
+      Pattern.compile(
+          "^(files|manifests|plans)/|/((files|plans)/(\\d{8,18}|writer-\\d+)-\\p{XDigit}{16}|manifests/\\d{8,18}\\.jsonl)");
+
   /** What XML cannot carry, or some servers refuse or rewrite. */
   private static final Pattern UNSAFE =
       Pattern.compile("[\\p{Cc}\\p{Zl}\\p{Zp}\\\\\\x{fffd}-\\x{ffff}]|(^|/)\\h*\\.{0,2}\\h*(/|$)");
@@ -68,6 +73,10 @@ final class Keys {
   /** Whether {@link #file} can have made this key. No such key leads out of the target. */
   static boolean isFile(String key) {
     return key.startsWith(FILES) && passOf(key).isPresent() && !UNSAFE.matcher(key).find();
+  }
+
+  static boolean isInOwnDirectory(String key) {
+    return OWN.matcher(key).find();
   }
 
   /** The pass of a plan or a file. */

@@ -19,7 +19,8 @@ import java.util.Optional;
  * Extended attributes of a directory that say which generations it has written or loaded. Only such
  * a directory may continue a target. Each value begins with the directory's inode number, so that
  * it does not count on a copy. Only its owner can mark a sticky directory, so other users mark a
- * hidden subdirectory.
+ * hidden subdirectory. A filesystem without attributes, such as NFS 3, remembers nothing: there a
+ * directory continues only what the same process has written.
  */
 final class Lineage implements AutoCloseable {
   private static final String PREFIX = "user.regionfs-persist.";
@@ -29,6 +30,7 @@ final class Lineage implements AutoCloseable {
 
   private static final String LOADED = PREFIX + "loaded";
   private static final String VERSIONS = PREFIX + "versions";
+  private static final String PROCESS = Keys.random();
   private static final int STICKY = 01000;
   private static final String UNFINISHED = "unfinished";
   private static final int OWNER_WRITES = 0200;
@@ -83,6 +85,9 @@ final class Lineage implements AutoCloseable {
 
   /** The id for manifests. The first call chooses it. */
   String id() throws IOException {
+    if (FilesAt.lacksXattr(directory, LOADED)) {
+      return PROCESS + "-" + FilesAt.stat(directory, "").inode();
+    }
     for (String attribute : FilesAt.xattrNames(directory, marked())) {
       if (attribute.startsWith(ID) && has(attribute, "")) {
         return attribute.substring(ID.length());
@@ -95,6 +100,9 @@ final class Lineage implements AutoCloseable {
 
   boolean hasWrittenOrLoaded(Generation newest) throws IOException {
     Optional<Manifest> manifest = newest.manifest();
+    if (FilesAt.lacksXattr(directory, LOADED)) {
+      return manifest.isPresent() && manifest.get().header().source().equals(id());
+    }
     return has(LOADED, newest.fingerprint())
         || (manifest.isPresent() && has(ID + manifest.get().header().source(), ""));
   }

@@ -23,6 +23,7 @@ public record Manifest(Header header, List<Entry> entries) {
    * @param keep how many generations its writer keeps
    * @param assessment null if 0.6.0 has written it
    * @param hosts that could store files, in the order of {@link HostOrder}
+   * @param path under which programs knew the directory; empty if that is not known
    */
   public record Header(
       long generation,
@@ -32,9 +33,23 @@ public record Manifest(Header header, List<Entry> entries) {
       Instant time,
       int keep,
       @Nullable Assessment assessment,
-      List<String> hosts) {
+      List<String> hosts,
+      String path) {
+    /** Without a path. */
+    public Header(
+        long generation,
+        String pass,
+        String previous,
+        String source,
+        Instant time,
+        int keep,
+        @Nullable Assessment assessment,
+        List<String> hosts) {
+      this(generation, pass, previous, source, time, keep, assessment, hosts, "");
+    }
+
     Header withPass(String other) {
-      return new Header(generation, other, previous, source, time, keep, assessment, hosts);
+      return new Header(generation, other, previous, source, time, keep, assessment, hosts, path);
     }
   }
 
@@ -126,7 +141,16 @@ public record Manifest(Header header, List<Entry> entries) {
     String pass = Keys.newPass(number);
     String previous = newest.header.pass;
     return new Manifest(
-        new Header(number, pass, previous, source, header.time, header.keep, state, header.hosts),
+        new Header(
+            number,
+            pass,
+            previous,
+            source,
+            header.time,
+            header.keep,
+            state,
+            header.hosts,
+            header.path),
         entries);
   }
 

@@ -121,6 +121,7 @@ final class ManifestFormat {
       json.add("saves", GSON.toJsonTree(assessment.saves()));
     }
     putBytes(json, "hosts", header.hosts().isEmpty() ? null : String.join("\n", header.hosts()));
+    putBytes(json, "directory", header.path().isEmpty() ? null : NativeText.of(header.path()));
     return json;
   }
 
@@ -230,7 +231,8 @@ final class ManifestFormat {
         Instant.parse(field(json, "time").getAsString()),
         Math.max(1, field(json, "keep").getAsInt()),
         json.has("state") ? assessment(json) : null,
-        bytes(json, "hosts").orElse("").lines().toList());
+        bytes(json, "hosts").orElse("").lines().toList(),
+        NativeText.shown(bytes(json, "directory").orElse("")));
   }
 
   private static Manifest.Assessment assessment(JsonObject json) {

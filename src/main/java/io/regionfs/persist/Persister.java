@@ -372,7 +372,8 @@ public final class Persister implements AutoCloseable {
         time,
         keep(previous),
         assessor.assess(verdict, numberOf(base) + 1),
-        HostOrder.of(Stream.concat(hosts, snapshot.files().stream().map(HeldFile::home))));
+        HostOrder.of(Stream.concat(hosts, snapshot.files().stream().map(HeldFile::home))),
+        RecordedPath.of(directory, root, previous));
   }
 
   private Manifest write(Pass pass, Progress sent) throws IOException {

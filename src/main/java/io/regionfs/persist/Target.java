@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -35,6 +36,15 @@ public interface Target extends Closeable {
    * @param directory ends with a slash, and need not exist
    */
   Map<String, Long> list(String directory) throws IOException;
+
+  /**
+   * The files outside of the directories that generations use.
+   *
+   * @param most about so many names are looked at
+   */
+  default List<String> otherKeys(int most) throws IOException {
+    return list("").keySet().stream().filter(key -> !Keys.isInOwnDirectory(key)).toList();
+  }
 
   /**
    * @throws NoSuchFileException if there is no such key

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.Workers;
 import java.io.IOException;
@@ -33,6 +34,21 @@ abstract class TargetContract extends PersistFixture {
     target.delete("a/b");
     target.delete("a/b");
     assertThat(target.list("a/")).isEmpty();
+  }
+
+  @Test
+  void foreignFilesAreFoundUntilAGenerationHasFiles() throws IOException {
+    String nested = "other/" + Keys.file(Keys.newPass(1), "step/.metadata", 0);
+    for (String key : List.of("9000/.metadata", "notes", nested)) {
+      target.create(key, new byte[1]);
+    }
+    persist();
+    ForeignFiles found = ForeignFiles.of(target);
+    assertThat(found.keys()).containsExactly("9000/.metadata", "notes");
+    assertThat(found.matching(new Exclusions(List.of(".meta*")))).containsExactly("9000/.metadata");
+    write("shard", 10);
+    persist();
+    assertThat(ForeignFiles.of(target).keys()).isEmpty();
   }
 
   private boolean creates(int content) {
