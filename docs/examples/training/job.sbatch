@@ -2,7 +2,7 @@
 #SBATCH --nodes=4 --ntasks-per-node=1 --mem=0 --time=4:00:00
 #SBATCH --requeue --open-mode=append --signal=B:TERM@600
 export MASTER_ADDR=$SLURMD_NODENAME MASTER_PORT=$((20000 + SLURM_JOB_ID % 10000))
-mount=/tmp/scratch-$SLURM_JOB_ID
+mount=/tmp/scratch-$UID-$(realpath saved | sha256sum | head -c 12)
 exec regionfs run "$mount" --meta-replicas 1 --grace 5m --requeue \
   --persist checkpoints=saved --persist-marker .metadata -- bash -ec "
   regionfs cache add inputs $mount/inputs

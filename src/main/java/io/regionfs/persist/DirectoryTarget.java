@@ -128,7 +128,7 @@ public final class DirectoryTarget implements Target {
           }
         }
       } catch (FileSystemException | DirectoryIteratorException e) {
-        continue; // it is gone, or closed to this user as lost+found is
+        // It is gone, or closed to this user as lost+found is.
       }
     }
     return keys;

@@ -3,6 +3,7 @@ package io.regionfs.temporary;
 import io.regionfs.admin.CommandException;
 import io.regionfs.model.Sizes;
 import io.regionfs.temporary.agent.AgentCall;
+import io.regionfs.temporary.agent.ClusterPlan;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
@@ -16,6 +17,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** The agents of a command. A step calls many of them at once, and waits. For one thread. */
@@ -70,6 +72,13 @@ public final class Agents implements AutoCloseable {
   /** Reports the hosts that fall silent or lose their connection while the condition holds. */
   public void watchHosts(BooleanSupplier wanted) {
     new HostWatch(links, launcher, reporter, wanted).start();
+  }
+
+  /** See {@link ServiceWatch#start}. */
+  public ServiceWatch watchService(ClusterPlan plan, Consumer<String> onLoss) {
+    ServiceWatch watch = new ServiceWatch(links, plan);
+    watch.start(onLoss);
+    return watch;
   }
 
   /** Waits for every host. */

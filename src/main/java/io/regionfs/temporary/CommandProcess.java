@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.jline.utils.Signals;
@@ -29,6 +30,7 @@ public final class CommandProcess {
   private static final Duration LINGER = Duration.ofSeconds(2);
 
   private static final int INTERRUPTED = 128 + 2;
+  private static final int ABORTED = 1;
   private static final long LOOK_MILLIS = 500;
   private static final String WATCHDOG =
       "trap '' USR1 USR2; while read -r line; do [ \"$line\" != done ] || exit; last=$line; done; exec \"$@\" $last";
@@ -42,6 +44,9 @@ public final class CommandProcess {
   private final Inheritance inherited;
   private final AtomicInteger ctrlCs = new AtomicInteger();
   private volatile @Nullable SpawnedProcess running;
+  private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
+  private volatile boolean started;
+  private volatile boolean aborted;
   private boolean wasSignalled;
   private boolean wasKilled;
 
@@ -69,6 +74,17 @@ public final class CommandProcess {
     return wasKilled;
   }
 
+  /**
+   * Ends the command without its time to save, or keeps it from starting. Returns when it has
+   * ended. For any thread.
+   */
+  public void abort() {
+    aborted = true;
+    if (started) {
+      ended.join();
+    }
+  }
+
   private void onSigint() {
     if (Processes.isInForeground()) {
       ctrlCs.incrementAndGet();
@@ -93,6 +109,17 @@ public final class CommandProcess {
   public int run(
       List<String> command, Map<String, String> variables, Agents agents, ClusterPlan plan)
       throws IOException, InterruptedException {
+    started = true;
+    try {
+      return aborted ? ABORTED : runToEnd(command, variables, agents, plan);
+    } finally {
+      ended.complete(true);
+    }
+  }
+
+  private int runToEnd(
+      List<String> command, Map<String, String> variables, Agents agents, ClusterPlan plan)
+      throws IOException, InterruptedException {
     Process shell = watchdog();
     OutputStream watchdog = shell.getOutputStream();
     try (CommandTree tree = new CommandTree()) {
@@ -107,8 +134,10 @@ public final class CommandProcess {
       try {
         do {
           tell(watchdog, CommandTree.text(tree.roots()));
-        } while (!process.awaitEnd(LOOK_MILLIS));
-        reportLeftovers(tree);
+        } while (!aborted && !process.awaitEnd(LOOK_MILLIS));
+        if (!aborted) {
+          reportLeftovers(tree);
+        }
       } catch (InterruptedException e) {
         running = null; // a signal: the command ends now
         wasSignalled = true;
@@ -120,7 +149,8 @@ public final class CommandProcess {
         end(tree); // there is only one interrupt, and it asks for just this
       }
       tell(watchdog, "done");
-      return process.exitCode().join();
+      // A process that waits for the mount may not end before the mount does.
+      return aborted ? ABORTED : process.exitCode().join();
     } finally {
       dismiss(watchdog);
     }
@@ -129,11 +159,14 @@ public final class CommandProcess {
   private void end(CommandTree tree) throws InterruptedException {
     Supplier<List<ProcessHandle>> all = CommandTree.withDescendants(tree::roots);
     Termination termination = new Termination();
-    Supplier<List<ProcessHandle>> awaited =
+    long soonest = System.nanoTime() + CommandTree.GRACE.toNanos();
+    Supplier<List<ProcessHandle>> waiting =
         () -> {
           termination.poll();
           return jobEnd.isCommandOverdue() ? List.of() : all.get();
         };
+    Supplier<List<ProcessHandle>> awaited =
+        () -> aborted && System.nanoTime() - soonest > 0 ? List.of() : waiting.get();
     List<ProcessHandle> spared = List.of();
     if (!jobEnd.hasBegun()) {
       spared = CommandSteps.warn(all.get(), reporter::say);
@@ -151,16 +184,22 @@ public final class CommandProcess {
       return;
     }
     wasKilled = true;
-    reporter.say(
-        jobEnd.hasBegun()
-            ? "killing the command, because Slurm's KillWait is running out"
-            : "killing the command, which has not ended within %d s of SIGTERM: --grace gives it more time"
-                .formatted(grace.toSeconds()));
+    reporter.say(whyKilled());
     if (!spared.isEmpty()) {
       spared.forEach(ProcessHandle::destroy); // srun kills its tasks, and waits for them
-      CommandTree.await(awaited, CommandTree.GRACE);
+      CommandTree.await(waiting, CommandTree.GRACE);
     }
     CommandTree.kill(all);
+  }
+
+  private String whyKilled() {
+    if (jobEnd.hasBegun()) {
+      return "killing the command, because Slurm's KillWait is running out";
+    }
+    return aborted
+        ? "killing the command, which cannot save any more"
+        : "killing the command, which has not ended within %d s of SIGTERM: --grace gives it more time"
+            .formatted(grace.toSeconds());
   }
 
   /** The command has got the terminal's SIGINT too. A SIGTERM would kill it while it saves. */

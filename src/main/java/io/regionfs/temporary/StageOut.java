@@ -6,6 +6,7 @@ import io.regionfs.model.Counts;
 import io.regionfs.posix.NativeText;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
+import io.regionfs.temporary.agent.Journals;
 import io.regionfs.temporary.agent.StagedInput;
 import io.regionfs.temporary.agent.TreeCopy;
 import java.io.IOException;
@@ -29,6 +30,8 @@ import java.util.stream.Stream;
  * on after a failure, because the cluster may end before anybody can try again.
  */
 public final class StageOut {
+  public static final String DELETE_OPTION = "--stage-out-delete";
+
   private static final int MOST_NAMED = 10;
 
   private final Staging staging;
@@ -36,27 +39,33 @@ public final class StageOut {
   private final String from;
   private final StagedInput input;
   private final boolean toSource;
+  private final AgentCall.Source source;
+  private final boolean deletes;
 
   /** Why the stage-out has failed, for the user. */
   private final List<String> failures = new ArrayList<>();
 
-  private StageOut(Staging staging, ClusterPlan plan) throws InterruptedException {
+  private StageOut(Staging staging, ClusterPlan plan, boolean deletes) throws InterruptedException {
     String subdirectory = Objects.requireNonNullElse(plan.stageOutFrom(), "");
     this.staging = staging;
     this.agents = staging.agents();
     this.from = Path.of(plan.mountPoint(), subdirectory).toString();
     this.input = staging.storedInput(plan).below(subdirectory);
     this.toSource = isSource(staging.outside(), input);
+    this.source =
+        new AgentCall.Source(from, plan.mountPoint(), toSource ? "" + staging.outside() : "");
+    this.deletes = deletes;
   }
 
   /**
    * Returns when all is on the disk. The mounts stay frozen until their agents end.
    *
    * @param mounted the hosts with a mount
+   * @param deletes whether the target loses the staged-in files that the job has removed
    */
-  public static void run(Staging staging, ClusterPlan plan, List<String> mounted)
+  public static void run(Staging staging, ClusterPlan plan, List<String> mounted, boolean deletes)
       throws InterruptedException {
-    new StageOut(staging, plan).run(mounted);
+    new StageOut(staging, plan, deletes).run(mounted);
     if (plan.stageOutFrom() != null) {
       staging
           .agents()
@@ -112,6 +121,9 @@ public final class StageOut {
       if (failures.isEmpty()) {
         checkIsAsListed(tree);
       }
+      if (failures.isEmpty()) { // a renamed file is safe under its new name
+        applyRemovals(tree);
+      }
     } catch (CommandException e) {
       failures.add("" + e.getMessage());
     }
@@ -123,7 +135,7 @@ public final class StageOut {
 
   /** What cannot be listed does not keep the rest from being saved. */
   private AgentCall.Tree list() throws InterruptedException {
-    AgentCall.Tree tree = staging.list(from, true);
+    AgentCall.Tree tree = staging.list(source);
     if (!tree.failure().isEmpty()) {
       failures.add(tree.failure());
     }
@@ -160,9 +172,10 @@ public final class StageOut {
     for (String cache : tree.caches()) {
       agents.reporter().say(cache + " is a cache, and is left out: its origin has the files");
     }
-    List<AgentCall.Item> files = select(tree.files(), false);
+    say(tree.remarks());
+    List<AgentCall.Item> files = select(Journals.join(tree.files()), tree, false);
     Set<String> changed =
-        select(TreeCopy.items(tree.directories()), true).stream()
+        select(TreeCopy.items(tree.directories()), tree, true).stream()
             .map(item -> item.names().get(0))
             .collect(Collectors.toCollection(HashSet::new));
     String first = staging.hosts().get(0);
@@ -177,18 +190,56 @@ public final class StageOut {
     changed.addAll(prepared.made());
 
     String amount = Staging.amount(files, changed.size());
-    sayRemarks(each("copying " + amount, staging.hosts(), AgentCall.COPY, shares(files, false)));
+    var shares = shares(files, share -> request(share, false, tree, prepared.journals()));
+    sayRemarks(each("copying " + amount, staging.hosts(), AgentCall.COPY, shares));
     AgentCall.Restore modes = new AgentCall.Restore("" + staging.outside(), prepared.unlocked());
     each("copying directories", List.of(first), AgentCall.RESTORE, host -> modes);
     // Last, for their times and for those that are read-only.
     if (prepared.failures().isEmpty()) {
       List<String> names = tree.directories().stream().filter(changed::contains).toList();
-      AgentCall.Copy request = request(TreeCopy.together(names), true);
+      AgentCall.Copy request = request(TreeCopy.together(names), true, tree, List.of());
       sayRemarks(each("copying directories", List.of(first), AgentCall.COPY, host -> request));
     }
     if (failures.isEmpty()) {
       staging.sayCopied(amount, from, "" + staging.outside());
-      sayUnchanged(tree.files().size() - files.size());
+      sayUnchanged(unchanged(tree, files));
+    }
+  }
+
+  private static long unchanged(AgentCall.Tree tree, List<AgentCall.Item> copied) {
+    Set<String> names = namesOf(copied).collect(Collectors.toSet());
+    return tree.files().stream()
+        .filter(item -> item.names().stream().noneMatch(names::contains))
+        .count();
+  }
+
+  private static Stream<String> namesOf(List<AgentCall.Item> items) {
+    return items.stream().flatMap(item -> item.names().stream());
+  }
+
+  private void applyRemovals(AgentCall.Tree tree) throws InterruptedException {
+    Map<String, StagedInput.Version> missing = input.missingIn(tree);
+    if (missing.isEmpty()) {
+      return;
+    }
+    AgentCall.Removed removed =
+        agents.one(
+            "looking for removed files",
+            staging.hosts().get(0),
+            AgentCall.REMOVED_FILES,
+            new AgentCall.Removal(from, "" + staging.outside(), missing, deletes));
+    sayFiles("removed %s, as the job has: %s", removed.deleted());
+    sayFiles(
+        deletes
+            ? "kept %s that the job no longer has, because of changes outside or eviction: %s"
+            : "kept %s that the job has removed: %s. " + DELETE_OPTION + " removes such files",
+        removed.kept());
+    removed.failures().stream().limit(MOST_NAMED).forEach(failures::add);
+  }
+
+  private void sayFiles(String format, List<String> names) {
+    if (!names.isEmpty()) {
+      agents.reporter().say(format.formatted(Counts.files(names.size()), staging.some(names)));
     }
   }
 
@@ -198,14 +249,16 @@ public final class StageOut {
     }
   }
 
-  private List<AgentCall.Item> select(List<AgentCall.Item> items, boolean directories)
+  private List<AgentCall.Item> select(
+      List<AgentCall.Item> items, AgentCall.Tree tree, boolean directories)
       throws InterruptedException {
     if (input.versions().isEmpty()) {
       return items;
     }
     List<AgentCall.Item> selected = new ArrayList<>();
     List<String> newer = new ArrayList<>();
-    Function<String, AgentCall.Copy> shares = shares(items, directories);
+    Function<String, AgentCall.Copy> shares =
+        shares(items, share -> request(share, directories, tree, List.of()));
     Map<String, AgentCall.Selected> replies =
         each("looking for changes", staging.hosts(), AgentCall.SELECT, shares);
     for (String host : staging.hosts()) {
@@ -227,9 +280,7 @@ public final class StageOut {
   private static List<String> needed(
       AgentCall.Tree tree, List<AgentCall.Item> files, Set<String> changed) {
     Set<String> needed = new HashSet<>(Set.of("."));
-    Stream.concat(
-            changed.stream(),
-            files.stream().flatMap(item -> item.names().stream()).map(TreeCopy::parent))
+    Stream.concat(changed.stream(), namesOf(files).map(TreeCopy::parent))
         .forEach(
             directory -> {
               String name = directory;
@@ -240,13 +291,23 @@ public final class StageOut {
     return tree.directories().stream().filter(needed::contains).toList();
   }
 
-  private Function<String, AgentCall.Copy> shares(List<AgentCall.Item> items, boolean directories) {
+  private Function<String, AgentCall.Copy> shares(
+      List<AgentCall.Item> items, Function<List<AgentCall.Item>, AgentCall.Copy> request) {
     List<List<AgentCall.Item>> shares = TreeCopy.shares(items, staging.hosts().size());
-    return host -> request(shares.get(staging.hosts().indexOf(host)), directories);
+    return host -> request.apply(shares.get(staging.hosts().indexOf(host)));
   }
 
-  private AgentCall.Copy request(List<AgentCall.Item> items, boolean directories) {
-    AgentCall.Input known = new AgentCall.Input(input.versionsOf(items), toSource);
+  /**
+   * @param journals those that the target has
+   */
+  private AgentCall.Copy request(
+      List<AgentCall.Item> items, boolean directories, AgentCall.Tree tree, List<String> journals) {
+    Map<String, String> links =
+        namesOf(items)
+            .filter(tree.links()::containsKey)
+            .collect(Collectors.toMap(name -> name, tree.links()::get));
+    var versions = input.versionsOf(Stream.concat(namesOf(items), journals.stream()));
+    AgentCall.Input known = new AgentCall.Input(versions, toSource, links, journals);
     return new AgentCall.Copy(from, "" + staging.outside(), items, true, directories, known);
   }
 

@@ -5,18 +5,25 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.MountTable;
+import io.regionfs.posix.NativeText;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
+import io.regionfs.temporary.agent.Fingerprint;
 import io.regionfs.temporary.agent.StagedInput;
 import io.regionfs.temporary.agent.TreeCopy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /**
  * Copies between the cluster and a directory outside. Every host that sees the same directory as
@@ -26,6 +33,7 @@ import java.util.function.Function;
  */
 public record Staging(Agents agents, Path outside, List<String> hosts) {
   private static final int ATTEMPTS = 3;
+  private static final int MOST_NAMED = 10;
 
   static Staging from(Path source, Agents agents, List<String> hosts) throws InterruptedException {
     try {
@@ -62,13 +70,16 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
 
   private static List<String> sharing(Path directory, Agents agents, List<String> hosts)
       throws IOException, InterruptedException {
-    AgentCall.Text own = new AgentCall.Text(TreeCopy.fingerprint(directory));
-    Map<String, AgentCall.Text> seen =
+    Fingerprint before = Fingerprint.of(directory);
+    Map<String, Fingerprint> seen =
         agents
             .each(
                 "looking for the directory", hosts, AgentCall.FINGERPRINT, host -> text(directory))
             .replies();
-    return hosts.stream().filter(host -> own.equals(seen.get(host))).toList();
+    Fingerprint after = Fingerprint.of(directory);
+    return hosts.stream()
+        .filter(host -> seen.containsKey(host) && seen.get(host).isBetween(before, after))
+        .toList();
   }
 
   private static Staging checked(Staging staging, String option) {
@@ -90,7 +101,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
   void copyIn(ClusterPlan plan, boolean records) throws InterruptedException {
     String from = outside.toString();
     String to = plan.mountPoint();
-    AgentCall.Tree tree = list(from, false);
+    AgentCall.Tree tree = list(AgentCall.Source.outside(from));
     if (!tree.failure().isEmpty()) {
       throw new CommandException(tree.failure());
     }
@@ -98,7 +109,13 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
     Function<String, List<AgentCall.Item>> share = host -> shares.get(hosts.indexOf(host));
     String amount = amount(tree.files(), tree.directories().size());
     AgentCall.Input none = AgentCall.Input.NONE;
-    sayWarnings(
+    Set<String> vanished = new TreeSet<>(tree.vanished());
+    Consumer<Map<String, AgentCall.Copied>> note =
+        replies -> {
+          sayWarnings(replies);
+          replies.values().forEach(reply -> vanished.addAll(reply.vanished()));
+        };
+    note.accept(
         agents.all(
             "copying " + amount,
             hosts,
@@ -107,13 +124,40 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
     // Last, for their times and for those that are read-only.
     AgentCall.Copy directories =
         new AgentCall.Copy(from, to, TreeCopy.together(tree.directories()), false, true, none);
-    sayWarnings(
+    note.accept(
         agents.all(
             "copying directories", hosts.subList(0, 1), AgentCall.COPY, host -> directories));
     if (records) {
       recordInput(plan, share, tree.directories());
     }
-    sayCopied(amount, from, to);
+    sayStagedIn(tree, vanished, to);
+  }
+
+  private void sayStagedIn(AgentCall.Tree tree, Set<String> vanished, String to) {
+    if (!vanished.isEmpty()) {
+      agents
+          .reporter()
+          .say(
+              "skipped %s that vanished during the stage-in: %s"
+                  .formatted(Counts.files(vanished.size()), some(vanished)));
+    }
+    String amount =
+        amount(
+            tree.files().stream().filter(item -> !vanished.containsAll(item.names())).toList(),
+            tree.directories().stream().filter(name -> !vanished.contains(name)).count());
+    sayCopied(amount, outside.toString(), to);
+  }
+
+  /** The first few of these names, as paths outside. */
+  String some(Collection<String> names) {
+    String first =
+        names.stream()
+            .sorted()
+            .limit(MOST_NAMED)
+            .map(name -> outside + NativeText.shown(name.substring(1)))
+            .collect(Collectors.joining(", "));
+    return first
+        + (names.size() > MOST_NAMED ? " and " + (names.size() - MOST_NAMED) + " more" : "");
   }
 
   /** Each host reads the files that it has copied, which are in its own memory. */
@@ -157,8 +201,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
     return plan.replicas().stream().map(ClusterPlan.Replica::host).toList();
   }
 
-  AgentCall.Tree list(String directory, boolean lastCopy) throws InterruptedException {
-    AgentCall.Source source = new AgentCall.Source(directory, lastCopy);
+  AgentCall.Tree list(AgentCall.Source source) throws InterruptedException {
     return agents.one("listing files", hosts.get(0), AgentCall.LIST, source);
   }
 

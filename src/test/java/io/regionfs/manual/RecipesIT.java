@@ -44,6 +44,9 @@ class RecipesIT extends SharedCluster {
     new Random(1).nextBytes(weights);
     Path model = Files.createDirectories(root.resolve("nfs/models/llama"));
     Files.write(model.resolve("model.safetensors"), weights);
+    Path checkpoint = Files.createDirectories(root.resolve("nfs/runs/old/step-9000"));
+    Files.write(checkpoint.resolve("shard"), weights);
+    Files.createFile(checkpoint.resolve(".metadata"));
   }
 
   private void run(ManualScript recipe, Path root) throws Exception {

@@ -47,6 +47,11 @@ final class BatchJob {
     Files.writeString(directory.resolve("script"), script.replace(text, replacement));
   }
 
+  /** As the script chooses it. */
+  String mountPoint() throws IOException, InterruptedException {
+    return run("bash -c 'eval \"$(grep ^mount= script)\"; echo \"$mount\"'");
+  }
+
   void submit() throws IOException, InterruptedException {
     run("sbatch --nodes=2 --output=log script");
   }

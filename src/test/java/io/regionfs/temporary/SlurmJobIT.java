@@ -2,6 +2,7 @@ package io.regionfs.temporary;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.testing.Polling;
 import io.regionfs.testing.cluster.SshHosts;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -146,7 +147,7 @@ class SlurmJobIT {
       job.awaitState("TIMEOUT");
       assertThat(job.log()).contains("--grace gives it more time");
       hosts.awaitNoTraces();
-      assertThat(hosts.on("gpu02", "find /tmp -path '/tmp/scratch-1/*'").succeeded().out())
+      assertThat(hosts.on("gpu02", "find /tmp -path '/tmp/scratch-*/*'").succeeded().out())
           .isEmpty();
       job.submit();
       awaitStep(job, 2);
@@ -180,7 +181,7 @@ class SlurmJobIT {
       job.edit(
           "exec regionfs",
           """
-          [ -n "$SLURM_RESTART_COUNT" ] || { regionfs up /tmp/scratch-1; echo waiting; sleep 600; }
+          [ -n "$SLURM_RESTART_COUNT" ] || { regionfs up "$mount"; echo waiting; sleep 600; }
           exec regionfs""");
       job.submit();
       job.awaitLog("is up on 2 hosts", "waiting\n");
@@ -188,12 +189,42 @@ class SlurmJobIT {
       hosts.on("gpu02", killAgent).succeeded();
       job.run("scontrol requeue 1");
       job.awaitState("PENDING");
-      hosts
-          .on("gpu01", "install -d -o guest /tmp/scratch-1; touch /tmp/scratch-1/stray")
-          .succeeded();
+      String mount = job.mountPoint();
+      hosts.on("gpu01", "install -d -o guest " + mount + "; touch " + mount + "/stray").succeeded();
       job.resume();
       awaitStep(job, 0);
-      assertThat(job.log()).contains("hides files such as /tmp/scratch-1/stray");
+      assertThat(job.log()).contains("hides files such as " + mount + "/stray");
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void aJobIsRequeuedWhenItsMetadataReplicaDiesAndTheNextHasTheSameMountPoint() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      String train =
+          """
+          cd "$REGIONFS_MOUNT/checkpoints"
+          [ "$SLURM_PROCID" = 0 ] || exit 0
+          if [ -e latest ]; then echo "job $SLURM_JOB_ID resumes from $(cat latest)"; exit; fi
+          echo weights >trainer_state.json; ln -s "$PWD/trainer_state.json" latest; sync .
+          trap '' TERM; while :; do ls >/dev/null; sleep 0.1; done
+          """;
+      BatchJob job = new BatchJob(hosts, train);
+      job.edit("--grace 5m", "--grace 5m --persist-every 1s");
+      job.submit();
+      Polling.awaitPassed(() -> job.run("grep -rq latest saved/manifests"));
+      hosts.on("gpu01", "kill -KILL $(cat /tmp/regionfs-up-*/replica/lock)").succeeded();
+      job.awaitLog("the only metadata replica, on gpu01, has died");
+      job.resume();
+      job.awaitLog("job 1 resumes from weights");
+      job.awaitState("COMPLETED");
+      hosts.awaitNoTraces();
+
+      String mount = job.mountPoint();
+      hosts.on("gpu02", "install -d -o guest " + mount + "; touch " + mount + "/stray").succeeded();
+      job.submit();
+      job.awaitLog("job 2 resumes from weights", "hides files such as");
+      assertThat(job.log()).doesNotContain("was written in");
     }
   }
 }

@@ -52,6 +52,10 @@ import picocli.CommandLine.Spec;
       "  regionfs down /mnt/regions --dry-run               what would be lost?"
     })
 public final class DownCommand implements Callable<Integer> {
+  static final String DELETE_HELP =
+      "Let the stage-out remove the staged-in files that the job has removed, unless they were"
+          + " changed outside.";
+
   private static final AgentCall.Contents UNKNOWN = new AgentCall.Contents(0, 0, false);
   private static final AgentCall.Contents NONE = new AgentCall.Contents(0, 0, true);
 
@@ -73,6 +77,9 @@ public final class DownCommand implements Callable<Integer> {
           "Stage out only the contents of this directory of the filesystem; '.' is all of it."
               + " Default: as given to 'up'.")
   private @Nullable String stageOutFrom;
+
+  @Option(names = StageOut.DELETE_OPTION, description = DELETE_HELP)
+  private boolean stageOutDelete;
 
   @Option(
       names = "--discard",
@@ -103,7 +110,7 @@ public final class DownCommand implements Callable<Integer> {
     try {
       named = hosts.request().named();
       asked.addAll(named.isEmpty() ? hosts.request().job().hosts() : named);
-      if ((stageOut != null || stageOutFrom != null) && discard) {
+      if ((stageOut != null || stageOutFrom != null || stageOutDelete) && discard) {
         throw new IllegalArgumentException("--stage-out and --discard exclude each other");
       }
       stageOut = stageOut == null ? null : Staging.directory("--stage-out", stageOut, mountPoint);
@@ -189,6 +196,9 @@ public final class DownCommand implements Callable<Integer> {
     if (target == null && stageOutFrom != null) {
       throw new CommandException("--stage-out-from needs --stage-out");
     }
+    if (target == null && stageOutDelete) {
+      throw new CommandException(StageOut.DELETE_OPTION + " needs --stage-out");
+    }
     String from = target == null ? null : plan.stageOutFrom();
     agents.reportUsers(members);
     AgentCall.Contents lost = target == null ? count(running, agents) : NONE;
@@ -231,7 +241,7 @@ public final class DownCommand implements Callable<Integer> {
         .orElse(UNKNOWN);
   }
 
-  private static void stageOut(ClusterPlan plan, Path target, Survey survey, Agents agents)
+  private void stageOut(ClusterPlan plan, Path target, Survey survey, Agents agents)
       throws InterruptedException {
     List<String> members = survey.hostsOf(plan.id());
     List<String> running = survey.running(members);
@@ -241,7 +251,8 @@ public final class DownCommand implements Callable<Integer> {
             "no host has its mount: to restart them, run: "
                 + Program.command(plan.arguments("up", members).toArray()));
       }
-      StageOut.run(Staging.to(target, agents, running), plan, survey.mounted(members));
+      StageOut.run(
+          Staging.to(target, agents, running), plan, survey.mounted(members), stageOutDelete);
       checkAreGone(survey.unreachableOf(plan.hosts()), running.get(0), agents);
     } catch (CommandException e) {
       agents.reporter().say("" + e.getMessage());

@@ -144,6 +144,10 @@ final class PersistOptions {
     return buckets;
   }
 
+  List<String> markers() {
+    return markers;
+  }
+
   /** The command after which a job loads this generation. */
   String resumeCommand(Target target, Object generation) {
     List<Object> words =

@@ -10,9 +10,9 @@ import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.persist.Claim;
 import io.regionfs.persist.Copier;
-import io.regionfs.persist.Generation;
 import io.regionfs.persist.JobState;
 import io.regionfs.persist.Manifest;
+import io.regionfs.persist.RecordedPath;
 import io.regionfs.persist.Restore;
 import io.regionfs.persist.Target;
 import io.regionfs.posix.NativeText;
@@ -73,6 +73,10 @@ final class PersistedDirectories implements AutoCloseable {
     return plan.targets().isEmpty();
   }
 
+  List<Path> paths() {
+    return List.copyOf(plan.targets().keySet());
+  }
+
   /** Fails for a wrong target, or another job's, before any host is started. */
   void openTargets() throws IOException, InterruptedException {
     Schedule.Output output =
@@ -82,7 +86,7 @@ final class PersistedDirectories implements AutoCloseable {
       Schedule schedule = new Schedule(pair.getKey(), target, plan.options(), output);
       Claim claim = new Claim(target, pair.getKey(), Claim.PATIENCE);
       directories.add(new Directory(pair.getKey(), target, claim, schedule));
-      var unused = Generation.numbers(target);
+      new TargetImport(target, options).check(plan.options(), this::say);
       target.requireExclusiveCreates();
       claim.announce();
       claim.requireFree(this::say);
@@ -132,6 +136,7 @@ final class PersistedDirectories implements AutoCloseable {
                 Schedule.ageOf(manifest),
                 Counts.files(manifest.files().size()),
                 Sizes.format(manifest.bytes())));
+    RecordedPath.warning(manifest, directory.path).ifPresent(this::say);
     Progress progress = new Progress();
     chosen.load(directory.path, true, progress); // it is newer than a stage-in
     progress.warnings().forEach(warning -> say(warning.text()));
@@ -268,5 +273,6 @@ final class PersistedDirectories implements AutoCloseable {
       directory.claim.close();
       directory.target.close();
     }
+    directories.clear();
   }
 }

@@ -1,11 +1,10 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Program;
+import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.Inheritance;
-import io.regionfs.posix.Processes;
 import io.regionfs.temporary.Agents;
 import io.regionfs.temporary.ClusterRequest;
 import io.regionfs.temporary.CommandProcess;
@@ -13,18 +12,18 @@ import io.regionfs.temporary.CommandTree;
 import io.regionfs.temporary.JobEnd;
 import io.regionfs.temporary.MissingCommand;
 import io.regionfs.temporary.Reporter;
+import io.regionfs.temporary.ServiceWatch;
 import io.regionfs.temporary.StageOut;
-import io.regionfs.temporary.Staging;
 import io.regionfs.temporary.Startup;
 import io.regionfs.temporary.Survey;
 import io.regionfs.temporary.agent.Agent;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.agent.Slurm;
-import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,10 +32,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Stack;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Supplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.IParameterConsumer;
@@ -67,16 +64,21 @@ import picocli.CommandLine.Spec;
       "  regionfs run /mnt/regions --hosts 'gpu[01-08]' -- ./train.sh",
       "  In a Slurm job:",
       "  regionfs run /tmp/job$SLURM_JOB_ID --stage-out results -- srun ./step",
-      "  regionfs run /tmp/job$SLURM_JOB_ID --persist checkpoints=saved -- srun ./step"
+      "  regionfs run /tmp/$USER-run7 --persist checkpoints=run7 -- srun ./step"
     })
 public final class RunCommand implements Callable<Integer> {
-  private static final long SIGNAL_MILLIS = 500;
+  /** In place of an exit code: the filesystem has died with unsaved files. */
+  private static final int LOST = -1;
+
   private static final Duration LONGEST_GRACE = Duration.ofDays(1);
 
   @Spec private @Nullable CommandSpec spec;
   @Mixin private final HostOptions hosts = new HostOptions();
   @Mixin private final UpOptions options = new UpOptions();
   @Mixin private final PersistOptions persistOptions = new PersistOptions();
+
+  @Option(names = StageOut.DELETE_OPTION, description = DownCommand.DELETE_HELP)
+  private boolean stageOutDelete;
 
   @Option(
       names = "--no-local-mount",
@@ -96,8 +98,8 @@ public final class RunCommand implements Callable<Integer> {
   @Option(
       names = "--requeue",
       description =
-          "Requeue the Slurm job if the command has ended after a warning: SIGTERM, SIGUSR1 or"
-              + " SIGUSR2.")
+          "Requeue the Slurm job if the command has ended after a warning (SIGTERM, SIGUSR1 or"
+              + " SIGUSR2), or if the filesystem has died.")
   private boolean requeue;
 
   @Parameters(
@@ -108,7 +110,7 @@ public final class RunCommand implements Callable<Integer> {
       description = "The command and its arguments.")
   private List<String> words = new ArrayList<>();
 
-  private Optional<Path> stageOut = Optional.empty();
+  private boolean stagesIn;
 
   /** All words after the command's name are the command's, as for env and srun. */
   static final class AllThatFollows implements IParameterConsumer {
@@ -147,7 +149,10 @@ public final class RunCommand implements Callable<Integer> {
         throw new IllegalArgumentException("--requeue needs a Slurm job: start this with sbatch");
       }
       ClusterRequest wanted = options.request(hosts.request().mountPoint());
-      stageOut = wanted.stages().out();
+      stagesIn = wanted.stages().in().isPresent();
+      if (stageOutDelete && wanted.stages().out().isEmpty()) {
+        throw new IllegalArgumentException(StageOut.DELETE_OPTION + " needs --stage-out");
+      }
       startup = new Startup(hosts.request(), wanted, false);
       persisted = new PersistedDirectories(persistOptions, hosts.request().mountPoint(), command);
       if (noLocalMount && !persisted.isEmpty()) {
@@ -205,160 +210,113 @@ public final class RunCommand implements Callable<Integer> {
       Agents agents,
       PersistedDirectories persisted)
       throws IOException, InterruptedException {
-    String mountPoint = cluster.plan().mountPoint();
     agents.reporter().say(cluster.text());
+    Consumer<String> onLoss =
+        reason -> {
+          say(reason + ", so the filesystem cannot come back: ending the command");
+          process.abort();
+        };
+    ServiceWatch service = agents.watchService(cluster.plan(), onLoss);
+    try (service) {
+      int exitCode = runAndSave(process, jobEnd, cluster, agents, persisted, service);
+      if (exitCode != LOST) {
+        return exitCode;
+      }
+    } catch (CommandException e) {
+      if (!service.isLost()) {
+        throw e;
+      }
+    }
+    persisted.close();
+    var unused = LastSave.despiteSignals(() -> giveUp(cluster.plan(), agents, persisted));
+    return ExitCodes.FAILED;
+  }
+
+  /** Returns the exit code, or {@link #LOST}. */
+  private int runAndSave(
+      CommandProcess process,
+      JobEnd jobEnd,
+      Startup.Cluster cluster,
+      Agents agents,
+      PersistedDirectories persisted,
+      ServiceWatch service)
+      throws IOException, InterruptedException {
+    ClusterPlan plan = cluster.plan();
     AtomicBoolean running = new AtomicBoolean(true);
     agents.watchHosts(running::get);
     persisted.start(agents, cluster.hosts());
-    int exitCode =
-        process.run(
-            words,
-            Map.of(
-                "REGIONFS_MOUNT",
-                mountPoint,
-                "REGIONFS_HOSTS",
-                String.join(",", cluster.hosts()),
-                Agent.RUN_ID,
-                cluster.plan().id()),
-            agents,
-            cluster.plan());
+    UnsavedFiles unsaved =
+        new UnsavedFiles(Path.of(plan.mountPoint()), persisted.paths(), Instant.now(), stagesIn);
+    Runnable endRoomWatch = CheckpointRoom.watch(persisted.paths(), this::say);
+    int exitCode = process.run(words, variables(cluster), agents, plan);
     running.set(false);
+    endRoomWatch.run();
+    if (service.isLost()) {
+      return LOST;
+    }
     persisted.onCommandEnded(
         process.wasKilled() ? PersistedDirectories.KILLED : exitCode,
         jobEnd.signalled(),
         () -> process.wasSignalled() || jobEnd.wasWarned(agents, cluster.hosts()));
     boolean requeues = requeue && jobEnd.wasWarned(agents, cluster.hosts());
-    boolean succeeded = true;
-    if (jobEnd.hasBegun() && !cluster.plan().job().isEmpty()) {
-      succeeded = despiteSignals(() -> saveAtJobEnd(persisted, agents.reporter()));
-    } else if (stageOut.isEmpty() && persisted.isEmpty()) {
-      reportUsers(cluster, agents);
-    } else {
-      succeeded = save(persisted, cluster, agents);
+    boolean succeeded =
+        new LastSave(cluster, agents, service, persisted, unsaved, stageOutDelete)
+            .run(jobEnd.hasBegun() && !plan.job().isEmpty());
+    service.close();
+    if (!succeeded && service.isLost()) {
+      return LOST;
     }
     // A job that cannot persist would repeat the same work for ever.
     if (requeues && persisted.remedies().isEmpty()) {
       agents.close();
-      succeeded &= despiteSignals(() -> requeueJob(agents.reporter()));
+      succeeded &=
+          LastSave.despiteSignals(() -> requeueJob("the command has ended after a warning"));
     }
-    return exitCode == 0 && !succeeded ? 1 : exitCode;
+    return exitCode == 0 && !succeeded ? ExitCodes.FAILED : exitCode;
   }
 
-  /** A stage-out that Slurm cuts short would leave a mix of old and new files. */
-  private boolean saveAtJobEnd(PersistedDirectories persisted, Reporter reporter) {
-    if (stageOut.isPresent()) {
-      reporter.say("the job is ending, so nothing is staged out: sbatch --signal warns in time");
-    }
+  private static Map<String, String> variables(Startup.Cluster cluster) {
+    return Map.of(
+        "REGIONFS_MOUNT",
+        cluster.plan().mountPoint(),
+        "REGIONFS_HOSTS",
+        String.join(",", cluster.hosts()),
+        Agent.RUN_ID,
+        cluster.plan().id());
+  }
+
+  /** Removes a filesystem that is lost. It may have been kept for its last pass. */
+  private boolean giveUp(ClusterPlan plan, Agents agents, PersistedDirectories persisted) {
     try {
-      if (persisted.finish()) {
-        return stageOut.isEmpty();
-      }
-      reporter.say("the job is ending, and the newest changes are not persisted");
+      var unused = agents.each("unmounting", plan.hosts(), AgentCall.REMOVE, any -> Agents.NOTHING);
     } catch (InterruptedException e) {
-      reporter.say("interrupted");
+      say("interrupted");
     }
-    return false;
+    agents.close();
+    say(
+        "the files in %s are lost%s"
+            .formatted(
+                plan.mountPoint(),
+                persisted.isEmpty() ? "" : ", except for the generations in the target"));
+    return !requeue || requeueJob("its filesystem is lost");
   }
 
-  private static boolean requeueJob(Reporter reporter) {
+  private boolean requeueJob(String reason) {
     try {
       if (Slurm.requeue()) {
-        reporter.say("the job is requeued, because the command has ended after a warning");
+        say("the job is requeued, because " + reason);
       }
       return true;
     } catch (CommandException e) {
-      reporter.say("" + e.getMessage());
+      say("" + e.getMessage());
     } catch (InterruptedException e) {
-      reporter.say("interrupted");
+      say("interrupted");
     }
     return false;
   }
 
-  private static boolean despiteSignals(Supplier<Boolean> work) {
-    return CompletableFuture.supplyAsync(work, task -> DaemonThreads.start(task, "finish")).join();
-  }
-
-  private static void reportUsers(Startup.Cluster cluster, Agents agents) {
-    try {
-      agents.reportUsers(cluster.plan().hosts());
-    } catch (InterruptedException e) {
-      return; // the signal that has ended the command, whose exit code counts
-    }
-  }
-
-  /** In a batch job, a signal warns that time is short. Nobody could repeat the stage-out then. */
-  private boolean save(PersistedDirectories persisted, Startup.Cluster cluster, Agents agents) {
-    if (cluster.plan().job().isEmpty() || Processes.isInputTerminal()) {
-      absorbSignal();
-      return saveAndEnd(persisted, cluster, agents);
-    }
-    return despiteSignals(() -> saveAndEnd(persisted, cluster, agents));
-  }
-
-  /** Ctrl-C may end the command before its interrupt arrives here. It is not for the stage-out. */
-  private static void absorbSignal() {
-    try {
-      TimeUnit.MILLISECONDS.sleep(SIGNAL_MILLIS);
-    } catch (InterruptedException e) {
-      return; // that was it
-    }
-  }
-
-  /**
-   * The cluster is kept first, so that neither a broken connection nor a kill loses the results.
-   */
-  private boolean saveAndEnd(
-      PersistedDirectories persisted, Startup.Cluster cluster, Agents agents) {
-    ClusterPlan plan = cluster.plan();
-    boolean saved = false;
-    try {
-      Agents.Results<AgentCall.Empty> kept =
-          agents.each("detaching", plan.hosts(), AgentCall.KEEP, host -> plan.kept());
-      agents.reporter().say(kept.failures());
-      List<String> mounted = List.copyOf(kept.replies().keySet());
-      boolean isPersisted = persisted.finish();
-      agents.reportUsers(mounted); // not earlier, or it would name this process
-      if (stageOut.isPresent()) {
-        List<String> lenders = cluster.hosts().stream().filter(mounted::contains).toList();
-        StageOut.run(Staging.to(stageOut.get(), agents, lenders), plan, mounted);
-      }
-      if (!isPersisted) {
-        throw new CommandException("the newest changes are not persisted");
-      }
-      saved = true;
-      Agents.Results<AgentCall.Empty> removed =
-          agents.each("unmounting", plan.hosts(), AgentCall.REMOVE, host -> Agents.NOTHING);
-      agents.reporter().say(removed.failures());
-      // Not earlier: a new agent removes what a killed one has left, with its files.
-      agents.release(List.copyOf(kept.failures().keySet()));
-      List<String> reached = new ArrayList<>(mounted);
-      reached.addAll(agents.open(kept.failures().keySet()).replies().keySet());
-      StageOut.checkMountPoints(agents, plan, reached);
-      return true;
-    } catch (CommandException | IOException e) {
-      agents.reporter().say("" + e.getMessage());
-    } catch (InterruptedException e) {
-      agents.reporter().say("interrupted");
-    }
-    if (!saved) {
-      String until =
-          plan.job().isEmpty()
-              ? ""
-              : " until the job ends (at once, if 'run' is the job's last command)";
-      List<String> remedies = new ArrayList<>(persisted.remedies());
-      String step = remedies.isEmpty() ? "the stage-out" : "the last generation";
-      remedies.add(downCommand(plan));
-      String text = "%s has failed, so %s stays up with its files%s. Save them with: %s";
-      agents
-          .reporter()
-          .say(text.formatted(step, plan.mountPoint(), until, String.join(" && ", remedies)));
-    }
-    return false;
-  }
-
-  private String downCommand(ClusterPlan plan) {
-    List<Object> down = new ArrayList<>(plan.arguments("down", plan.hosts()));
-    stageOut.ifPresent(target -> down.addAll(List.of("--stage-out", target)));
-    return Program.command(down.toArray());
+  /** For any thread, which a {@code Reporter} is not. */
+  private void say(String text) {
+    Reporters.of(Objects.requireNonNull(spec)).say(text);
   }
 }

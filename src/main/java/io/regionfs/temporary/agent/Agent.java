@@ -144,6 +144,10 @@ public final class Agent {
         plan -> new AgentCall.Text(ports.freeAddress(plan.member(share().host()).orElseThrow())));
     perform(AgentCall.START_REPLICA, plan -> share().startJoiningReplica(plan));
     answer(AgentCall.SERVICE, plan -> new ServiceCalls(plan, work.secret()).state());
+    answer(AgentCall.REPLICA_RUNS, none -> new AgentCall.Answer(share().replicaRuns()));
+    answer(
+        AgentCall.HAS_LEADER,
+        plan -> new AgentCall.Answer(new ServiceCalls(plan, work.secret()).hasLeader()));
     answer(
         AgentCall.CHANGE,
         change ->
@@ -158,9 +162,7 @@ public final class Agent {
     perform(AgentCall.END_COPIERS, none -> copiers.end());
 
     JobChanges changes = new JobChanges(progress);
-    answer(
-        AgentCall.FINGERPRINT,
-        path -> new AgentCall.Text(TreeCopy.fingerprint(Path.of(path.text()))));
+    answer(AgentCall.FINGERPRINT, path -> Fingerprint.of(Path.of(path.text())));
     answer(AgentCall.LIST, source -> whileMounted(copier::list, source));
     answer(AgentCall.COPY, request -> whileMounted(copier::copy, request));
     answer(AgentCall.RECORD, files -> whileMounted(changes::record, files));
@@ -178,6 +180,11 @@ public final class Agent {
                 .prepare(request.directories(), progress::incrementAndGet));
     perform(
         AgentCall.RESTORE, request -> new TargetTree(request.target()).restore(request.modes()));
+    answer(
+        AgentCall.REMOVED_FILES,
+        request ->
+            whileMounted(
+                files -> new RemovedFiles(files).apply(progress::incrementAndGet), request));
   }
 
   private <Q, R> void answer(AgentCall<Q, R> call, Handler<Q, R> handler) {

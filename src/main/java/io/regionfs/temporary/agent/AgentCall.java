@@ -112,6 +112,13 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<ClusterPlan, Service> SERVICE =
       new AgentCall<>("service", ClusterPlan.class, Service.class, Duration.ofMinutes(2));
 
+  public static final AgentCall<Empty, Answer> REPLICA_RUNS =
+      new AgentCall<>("replica-runs", Empty.class, Answer.class, SHORT);
+
+  /** Whether the metadata service has a leader, or elects one in a few seconds. */
+  public static final AgentCall<ClusterPlan, Answer> HAS_LEADER =
+      new AgentCall<>("has-leader", ClusterPlan.class, Answer.class, SHORT);
+
   /** Asks the leader once. The reply is why the change may not be done, or empty. */
   public static final AgentCall<Change, Text> CHANGE =
       new AgentCall<>("change", Change.class, Text.class, ServiceCalls.LONGEST_CHANGE.plus(SHORT));
@@ -124,9 +131,8 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Empty, Empty> REMOVE =
       new AgentCall<>("remove", Empty.class, Empty.class, Duration.ofMinutes(2));
 
-  /** See {@link TreeCopy#fingerprint}. */
-  public static final AgentCall<Text, Text> FINGERPRINT =
-      new AgentCall<>("fingerprint", Text.class, Text.class, SHORT);
+  public static final AgentCall<Text, Fingerprint> FINGERPRINT =
+      new AgentCall<>("fingerprint", Text.class, Fingerprint.class, SHORT);
 
   /** Lists all that is below a directory. */
   public static final AgentCall<Source, Tree> LIST =
@@ -184,6 +190,10 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Restore, Empty> RESTORE =
       new AgentCall<>("restore", Restore.class, Empty.class, LONG);
 
+  /** See {@link RemovedFiles}. */
+  public static final AgentCall<Removal, Removed> REMOVED_FILES =
+      new AgentCall<>("removed-files", Removal.class, Removed.class, LONG);
+
   /** A line to the agent. */
   public record Request(long id, String call, Object body) {}
 
@@ -216,6 +226,9 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
 
   /** Whether the agent has got SIGTERM as a step of a job. */
   public record Warned(boolean warned) {}
+
+  /** The reply to a question. */
+  public record Answer(boolean yes) {}
 
   /** A path or a line. */
   public record Text(String text) {}
@@ -337,19 +350,37 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /**
    * Asks for a tree.
    *
-   * @param lastCopy whether it is the cluster's. Lost files are then left out, and so are caches,
-   *     whose origins have the files
+   * @param mountPoint empty unless the tree is the cluster's. Lost files are then left out, and so
+   *     are caches, whose origins have the files
+   * @param origin empty unless the tree is copied back to this directory, from which it came
    */
-  public record Source(String directory, boolean lastCopy) {}
+  public record Source(String directory, String mountPoint, String origin) {
+    public static Source outside(String directory) {
+      return new Source(directory, "", "");
+    }
+
+    boolean lastCopy() {
+      return !mountPoint.isEmpty();
+    }
+  }
 
   /**
    * All below a directory. Parents come before their subdirectories.
    *
    * @param caches that were left out, for display
    * @param failure why a part of the tree is missing; empty: none is
+   * @param links see {@link MountLinks#changes}
+   * @param remarks for the user, each about one link
+   * @param vanished the names that were removed while they were listed
    */
   public record Tree(
-      List<Item> files, List<String> directories, List<String> caches, String failure) {}
+      List<Item> files,
+      List<String> directories,
+      List<String> caches,
+      String failure,
+      Map<String, String> links,
+      List<String> remarks,
+      List<String> vanished) {}
 
   /**
    * Asks to copy files.
@@ -367,12 +398,23 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
       Input input) {}
 
   /**
-   * What was staged in of the items of a {@link Copy}.
+   * What a stage-out knows about the items of a {@link Copy}.
    *
-   * @param isTarget whether it came from the directory to which they are copied
+   * @param versions of those that were staged in, and of their journals
+   * @param isTarget whether they came from the directory to which they are copied
+   * @param links see {@link MountLinks#changes}
+   * @param journals the names of {@link Journals} that the target has
    */
-  public record Input(Map<String, StagedInput.Version> versions, boolean isTarget) {
-    public static final Input NONE = new Input(Map.of(), false);
+  public record Input(
+      Map<String, StagedInput.Version> versions,
+      boolean isTarget,
+      Map<String, String> links,
+      List<String> journals) {
+    public static final Input NONE = new Input(Map.of(), false, Map.of(), List.of());
+
+    boolean follows(String name) {
+      return MountLinks.FOLLOWED.equals(links.get(name));
+    }
   }
 
   /**
@@ -380,8 +422,9 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    *
    * @param warning of tar, or empty
    * @param remarks for the user, each about one file
+   * @param vanished the names that a stage-in has skipped, because they were removed meanwhile
    */
-  public record Copied(String warning, List<String> remarks) {}
+  public record Copied(String warning, List<String> remarks, List<String> vanished) {}
 
   /** Some of the files below a directory. */
   public record Share(String directory, List<Item> items) {}
@@ -401,9 +444,21 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    *
    * @param made those that are new
    * @param unlocked those that were read-only, with their modes
+   * @param journals the names of {@link Journals} in them
    */
   public record Prepared(
-      List<String> made, List<Mode> unlocked, List<String> remarks, List<String> failures) {}
+      List<String> made,
+      List<Mode> unlocked,
+      List<String> remarks,
+      List<String> failures,
+      List<String> journals) {}
+
+  /** Asks which of these staged-in files the target has, now that the cluster lacks them. */
+  public record Removal(
+      String from, String to, Map<String, StagedInput.Version> versions, boolean deletes) {}
+
+  /** The files of a {@link Removal} that the target had. */
+  public record Removed(List<String> deleted, List<String> kept, List<String> failures) {}
 
   /** The mode of a directory. */
   public record Mode(String name, int mode) implements Json.Tuple {}

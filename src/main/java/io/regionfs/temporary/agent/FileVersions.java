@@ -42,6 +42,14 @@ final class FileVersions implements AutoCloseable {
     return time.getEpochSecond() * 1_000_000_000L + time.getNano();
   }
 
+  boolean exists(String name) {
+    try {
+      return FilesAt.statIfThere(top, name) != null;
+    } catch (SystemCallException e) {
+      return false; // it counts as changed
+    }
+  }
+
   /** Empty if the file cannot be read. */
   Optional<StagedInput.Version> of(String name) {
     try {

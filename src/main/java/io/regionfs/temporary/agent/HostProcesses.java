@@ -172,11 +172,17 @@ final class HostProcesses {
     return new AgentCall.Mounted(entry().map(RunningMounts.Entry::lentBytes).orElse(0L), remark);
   }
 
-  /** Nobody is there to empty the mount point for a requeued job. */
+  /**
+   * Nobody is there to empty the mount point for a requeued job, or to remove what an earlier job
+   * with the same mount point has left in this host's /tmp.
+   */
   private String startNode(ClusterPlan plan) {
     List<String> command = nodeCommand(plan);
     List<String> remarks = new ArrayList<>();
-    String[] hidden = inJob && Slurm.restarts() > 0 ? mountPoint.toFile().list() : null;
+    boolean isInTmp =
+        Directories.resolved(WorkDirectory.DEFAULT_PARENT).equals(mountPoint.getParent());
+    String[] hidden =
+        inJob && (isInTmp || Slurm.restarts() > 0) ? mountPoint.toFile().list() : null;
     if (hidden != null && hidden.length > 0) {
       command.addAll(List.of("-o", "nonempty"));
       remarks.add("the mount hides files such as " + mountPoint.resolve(hidden[0]));
@@ -413,12 +419,17 @@ final class HostProcesses {
 
   /** Returns whether the condition has come true in time. */
   static boolean await(BooleanSupplier condition, Duration timeout) throws InterruptedException {
+    return await(condition, timeout, POLL_MILLIS);
+  }
+
+  static boolean await(BooleanSupplier condition, Duration timeout, long pauseMillis)
+      throws InterruptedException {
     long end = System.nanoTime() + timeout.toNanos();
     while (!condition.getAsBoolean()) {
       if (System.nanoTime() - end > 0) {
         return false;
       }
-      TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+      TimeUnit.MILLISECONDS.sleep(pauseMillis);
     }
     return true;
   }

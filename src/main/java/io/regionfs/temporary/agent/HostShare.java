@@ -148,6 +148,10 @@ final class HostShare {
     return self.host();
   }
 
+  boolean replicaRuns() {
+    return processes.replicaRuns();
+  }
+
   synchronized AgentCall.Adopted adopt(ClusterPlan plan) throws IOException, InterruptedException {
     checkNotEnding();
     store(plan);
@@ -297,8 +301,8 @@ final class HostShare {
   }
 
   /**
-   * Removes what this user's ended jobs have left on the host, because their agents were killed.
-   * Each job has its own mount point, so no later job would find it.
+   * Removes what this user's ended jobs have left on the host, because their agents were killed. A
+   * later job with another mount point would not find it.
    */
   void removeEndedJobs(Agent.Commands commands) throws IOException, InterruptedException {
     for (WorkDirectory other : work.siblings()) {

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -31,9 +32,15 @@ record JobChanges(AtomicLong progress) {
     Map<String, StagedInput.Version> found = new HashMap<>();
     try (FileVersions versions = new FileVersions(directory, progress)) {
       for (AgentCall.Item item : items) {
-        versions
-            .of(item.names().get(0))
-            .ifPresent(version -> item.names().forEach(name -> found.put(name, version)));
+        // A name that has vanished during the stage-in has no version.
+        List<String> names =
+            item.names().size() == 1
+                ? item.names()
+                : item.names().stream().filter(versions::exists).toList();
+        names.stream()
+            .findFirst()
+            .flatMap(versions::of)
+            .ifPresent(version -> names.forEach(name -> found.put(name, version)));
       }
     }
     return found;
@@ -56,15 +63,19 @@ record JobChanges(AtomicLong progress) {
     TargetTree target = new TargetTree(request.to());
     try (FileVersions versions = new FileVersions(request.from(), progress)) {
       for (AgentCall.Item item : items) {
+        if (!request.directories() && Journals.hasPair(item.names())) {
+          selectDatabase(request, item, versions, selected);
+          continue;
+        }
         List<String> names = new ArrayList<>();
         List<String> links = new ArrayList<>();
         for (String name : item.names()) {
           StagedInput.Version staged = request.input().versions().get(name);
-          if (staged == null || !versions.isUnchanged(name, staged)) {
+          if (staged == null || isChanged(request, name, versions)) {
             names.add(name);
           } else if (request.input().isTarget()) {
             // A new hard link needs its file in the same archive.
-            if (item.names().size() > 1 && isAsStaged(target.find(name), staged)) {
+            if (item.names().size() > 1 && target.find(name).filter(staged::has).isPresent()) {
               links.add(name);
             }
           } else if (!request.directories() && isNewer(target.find(name), staged)) {
@@ -82,8 +93,32 @@ record JobChanges(AtomicLong progress) {
     return selected;
   }
 
-  private static boolean isAsStaged(Optional<FileStat> found, StagedInput.Version staged) {
-    return found.filter(stat -> FileVersions.modified(stat) == staged.modified()).isPresent();
+  /** A database and its journals are copied together, or not at all. */
+  private static void selectDatabase(
+      AgentCall.Copy request,
+      AgentCall.Item item,
+      FileVersions versions,
+      AgentCall.Selected selected) {
+    TargetTree target = new TargetTree(request.to());
+    Map<String, StagedInput.Version> staged = request.input().versions();
+    if (item.names().stream().anyMatch(name -> isChanged(request, name, versions))) {
+      selected.items().add(item);
+    } else if (!request.input().isTarget()) {
+      List<String> newer =
+          item.names().stream()
+              .filter(name -> isNewer(target.find(name), Objects.requireNonNull(staged.get(name))))
+              .toList();
+      selected.newer().addAll(newer);
+      if (newer.isEmpty()) {
+        selected.items().add(item);
+      }
+    }
+  }
+
+  /** The version of a link says nothing about the file that takes its place. */
+  private static boolean isChanged(AgentCall.Copy request, String name, FileVersions versions) {
+    StagedInput.Version staged = request.input().versions().get(name);
+    return staged == null || request.input().follows(name) || !versions.isUnchanged(name, staged);
   }
 
   private static boolean isNewer(Optional<FileStat> found, StagedInput.Version staged) {

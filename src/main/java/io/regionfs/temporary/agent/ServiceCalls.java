@@ -38,6 +38,7 @@ record ServiceCalls(ClusterPlan plan, Path secretFile) {
 
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final Duration ATTEMPT = Duration.ofSeconds(5);
+  private static final Duration ELECTION = Duration.ofSeconds(10);
   private static final long PAUSE_MILLIS = 100;
 
   AgentCall.Service state() throws IOException, InterruptedException {
@@ -59,6 +60,14 @@ record ServiceCalls(ClusterPlan plan, Path secretFile) {
           nodes.size() > up.size());
     } catch (FsException e) {
       throw new CommandException(String.valueOf(e.getMessage()), e);
+    }
+  }
+
+  boolean hasLeader() throws IOException, InterruptedException {
+    try (RpcTransport transport = open();
+        ReplicaCalls calls = new ReplicaCalls(transport, addresses())) {
+      return HostProcesses.await(
+          () -> ReplicaCalls.leader(calls.status()).isPresent(), ELECTION, PAUSE_MILLIS);
     }
   }
 

@@ -1,10 +1,11 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.Json;
+import io.regionfs.posix.FileStat;
 import io.regionfs.posix.NativeText;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * What a stage-in has put into the cluster. The stage-out compares with it to find what the job has
@@ -22,7 +23,15 @@ public record StagedInput(String directory, Map<String, Version> versions) {
    * @param modified in nanoseconds since 1970
    * @param digest see {@link FileVersions}
    */
-  public record Version(long modified, long digest) implements Json.Tuple {}
+  public record Version(long modified, long digest) implements Json.Tuple {
+    /** Of a file that was not staged in. */
+    static final Version NONE = new Version(Long.MIN_VALUE, 0);
+
+    /** Whether a file outside of the cluster is this version, as far as its time tells. */
+    boolean has(FileStat file) {
+      return FileVersions.modified(file) == modified;
+    }
+  }
 
   /** The part below a subdirectory, with names that are relative to it. */
   public StagedInput below(String subdirectory) {
@@ -40,13 +49,18 @@ public record StagedInput(String directory, Map<String, Version> versions) {
     return new StagedInput(directory + "/" + subdirectory, part);
   }
 
-  /** The versions of those of these items that were staged in. */
-  public Map<String, Version> versionsOf(List<AgentCall.Item> items) {
+  /** The versions of the names that a later listing lacks. */
+  public Map<String, Version> missingIn(AgentCall.Tree tree) {
+    Map<String, Version> missing = new HashMap<>(versions);
+    tree.files().forEach(item -> item.names().forEach(missing::remove));
+    tree.directories().forEach(missing::remove);
+    return missing;
+  }
+
+  /** The versions of those of these names that were staged in. */
+  public Map<String, Version> versionsOf(Stream<String> names) {
     Map<String, Version> some = new HashMap<>();
-    items.stream()
-        .flatMap(item -> item.names().stream())
-        .filter(versions::containsKey)
-        .forEach(name -> some.put(name, versions.get(name)));
+    names.filter(versions::containsKey).forEach(name -> some.put(name, versions.get(name)));
     return some;
   }
 }

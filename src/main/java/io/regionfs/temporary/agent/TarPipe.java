@@ -14,7 +14,9 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
 /** Copies files from one GNU tar to another, and runs the other tools of a copy. */
@@ -28,6 +30,18 @@ final class TarPipe {
           "tar: .*: Cannot (utime|change (mode|ownership) to [^:]*): (Operation not (permitted|supported)|Permission denied|Invalid argument|Function not implemented)"
               + "|tar: (acl_\\w+|\\w*setxattrat): .*: Operation not (permitted|supported)",
           Pattern.DOTALL);
+
+  /** The reasons for which a name leads nowhere any more. */
+  static final String NO_SUCH_FILE = "No such file or directory|Not a directory";
+
+  /** What tar says with exit code 1. */
+  private static final Pattern CHANGED =
+      Pattern.compile("tar: .*: (file changed as we read it|File shrank by .*)");
+
+  private static final Pattern VANISHED =
+      Pattern.compile(
+          "tar: .*: (File removed before we read it|(Warning: )?Cannot \\w+[^:]*: (%s))"
+              .formatted(NO_SUCH_FILE));
 
   /** The last words of tar, and the loader's about a library in LD_PRELOAD that it ignores. */
   private static final Pattern NO_REASON =
@@ -52,12 +66,17 @@ final class TarPipe {
     this.progress = progress;
   }
 
-  /** Also when it fails, the writer has ended. */
+  /**
+   * Also when it fails, the writer has ended.
+   *
+   * @param onVanished runs at the end of a stage-in whose source has lost some of the names
+   */
   String pipe(
       AgentCall.Copy request,
       List<String> names,
       List<String> readerOptions,
-      List<String> writerOptions)
+      List<String> writerOptions,
+      Runnable onVanished)
       throws IOException, InterruptedException {
     Process reader =
         tar(
@@ -69,7 +88,14 @@ final class TarPipe {
             "--no-recursion",
             "-T-");
     Process writer = tar(request.to(), writerOptions, "-xp", "--warning=no-timestamp");
-    Future<String> ofReader = complaints(reader);
+    AtomicBoolean vanished = new AtomicBoolean();
+    Predicate<String> takesVanished =
+        line -> {
+          boolean takes = !request.lastCopy() && VANISHED.matcher(line).matches();
+          vanished.compareAndSet(false, takes);
+          return takes;
+        };
+    Future<String> ofReader = complaints(reader, takesVanished);
     Future<String> ofWriter = complaints(writer);
     DaemonThreads.start(() -> feed(names, reader), "names");
     boolean passed = pass(reader, writer);
@@ -77,13 +103,22 @@ final class TarPipe {
       throw new CommandException("cannot write " + request.to() + ": " + result(ofWriter));
     }
     // Exit code 1: a file has changed while it was read.
-    if (reader.waitFor() > (request.lastCopy() ? 0 : 1)) {
+    if (reader.waitFor() > (request.lastCopy() ? 0 : 1)
+        && !(reader.exitValue() == 2 && isSlight(result(ofReader)) && vanished.get())) {
       throw new CommandException("cannot read " + request.from() + ": " + result(ofReader));
     }
     if (writer.exitValue() != 0 && !hasOnlyLostAttributes(writer, result(ofWriter))) {
       throw new CommandException("cannot write " + request.to() + ": " + result(ofWriter));
     }
-    return (result(ofReader) + " " + result(ofWriter)).strip();
+    String warning = (result(ofReader) + " " + result(ofWriter)).strip();
+    if (vanished.get()) {
+      onVanished.run();
+    }
+    return warning;
+  }
+
+  private static boolean isSlight(String complaint) {
+    return complaint.isEmpty() || CHANGED.matcher(complaint).matches();
   }
 
   private static boolean hasOnlyLostAttributes(Process tar, String complaint) {
@@ -136,13 +171,23 @@ final class TarPipe {
 
   /** The gravest line of a program's stderr, when it has ended: the first of its kind. */
   static Future<String> complaints(Process process) {
+    return complaints(process, line -> false);
+  }
+
+  /**
+   * @param takes gets each line, and returns true for one that is no complaint
+   */
+  static Future<String> complaints(Process process, Predicate<String> takes) {
     return inThread(
         () -> {
           String grave = "";
           String slight = "";
           try (BufferedReader err = process.errorReader(StandardCharsets.UTF_8)) {
             for (String line = err.readLine(); line != null; line = err.readLine()) {
-              if (LOST_ATTRIBUTE.matcher(line).matches()) {
+              if (takes.test(line)) {
+                continue;
+              }
+              if (LOST_ATTRIBUTE.matcher(line).matches() || CHANGED.matcher(line).matches()) {
                 slight = slight.isEmpty() ? line : slight;
               } else if (grave.isEmpty() && !NO_REASON.matcher(line).lookingAt()) {
                 grave = line;

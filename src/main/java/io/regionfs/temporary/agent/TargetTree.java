@@ -3,6 +3,7 @@ package io.regionfs.temporary.agent;
 import io.regionfs.admin.CommandException;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.util.ArrayList;
@@ -66,7 +67,12 @@ final class TargetTree {
   AgentCall.Prepared prepare(List<String> names, Runnable progress) {
     AgentCall.Prepared done =
         new AgentCall.Prepared(
-            new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+            new ArrayList<>(),
+            new ArrayList<>(),
+            new ArrayList<>(),
+            new ArrayList<>(),
+            new ArrayList<>());
+    noteJournals(".", done);
     for (String name : names) {
       try {
         if (isDirectory(TreeCopy.parent(name))) {
@@ -87,6 +93,7 @@ final class TargetTree {
       if ((found.mode() & OWNER) != OWNER && trySetMode(name, found.mode() | OWNER)) {
         done.unlocked().add(new AgentCall.Mode(name, found.mode()));
       }
+      noteJournals(name, done);
       return;
     }
     if (found != null) {
@@ -103,6 +110,45 @@ final class TargetTree {
         throw e;
       }
     }
+  }
+
+  private void noteJournals(String directory, AgentCall.Prepared done) {
+    try {
+      entries(directory).stream()
+          .filter(name -> Journals.databaseOf(name).isPresent())
+          .forEach(done.journals()::add);
+    } catch (SystemCallException e) {
+      return; // a drop box, in which this user keeps no database
+    }
+  }
+
+  /** The names in a directory. */
+  List<String> entries(String name) throws SystemCallException {
+    int directory = FilesAt.openDirectory(path(name));
+    try {
+      return FilesAt.list(directory).stream().map(entry -> name + "/" + entry.name()).toList();
+    } finally {
+      LibC.INSTANCE.close(directory);
+    }
+  }
+
+  /** Also from a directory that is read-only. */
+  void remove(String name, boolean isDirectory) throws SystemCallException {
+    String parent = TreeCopy.parent(name);
+    int mode = FilesAt.stat(path(parent)).mode();
+    boolean unlocked = (mode & OWNER) != OWNER && trySetMode(parent, mode | OWNER);
+    try {
+      FilesAt.remove(FilesAt.AT_FDCWD, path(name), isDirectory);
+    } finally {
+      if (unlocked) {
+        FilesAt.setMode(FilesAt.AT_FDCWD, path(parent), mode & PERMISSIONS);
+      }
+    }
+  }
+
+  /** Replaces a file of the new name. */
+  void rename(String name, String newName) throws SystemCallException {
+    FilesAt.rename(FilesAt.AT_FDCWD, path(name), FilesAt.AT_FDCWD, path(newName), true);
   }
 
   /** Gives directories the modes that they had before {@link #prepare}, the deepest first. */
@@ -127,10 +173,16 @@ final class TargetTree {
 
   /** Renames a file as {@code cp --backup=numbered} does, and returns its new name. */
   String setAside(String name) throws SystemCallException {
+    String backup = backupName(name, List.of(""));
+    rename(name, backup);
+    return backup;
+  }
+
+  /** The first numbered name that is free with each of these suffixes. */
+  String backupName(String name, List<String> suffixes) {
     for (int number = 1; ; number++) {
       String backup = name + ".~" + number + "~";
-      if (find(backup).isEmpty()) {
-        FilesAt.rename(FilesAt.AT_FDCWD, path(name), FilesAt.AT_FDCWD, path(backup), true);
+      if (suffixes.stream().allMatch(suffix -> find(backup + suffix).isEmpty())) {
         return backup;
       }
     }

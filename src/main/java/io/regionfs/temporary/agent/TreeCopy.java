@@ -1,36 +1,24 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.meta.Metadata;
-import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.LibC;
-import io.regionfs.posix.Memory;
-import io.regionfs.posix.NativeText;
+import io.regionfs.posix.FileStat;
 import io.regionfs.posix.SystemCallException;
-import java.io.BufferedInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
-import java.util.UUID;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
- * Lists a tree with GNU find, and copies a share of it with GNU tar, which knows sparse files, hard
- * links, ACLs and extended attributes. Names are bytes: each is a string in ISO 8859-1.
+ * Copies a share of a tree with GNU tar, which knows sparse files, hard links, ACLs and extended
+ * attributes. Names are bytes: each is a string in ISO 8859-1.
  */
 public final class TreeCopy {
   /** How many copies run side by side on a host. Small files mostly wait for a server. */
@@ -85,16 +73,6 @@ public final class TreeCopy {
     }
   }
 
-  /** The same text on all hosts that share the directory. */
-  public static String fingerprint(Path directory) throws IOException {
-    try (Stream<Path> entries = Files.list(directory)) { // which refreshes the times of NFS, too
-      String names = entries.map(Path::toString).sorted().collect(Collectors.joining("\0"));
-      return UUID.nameUUIDFromBytes(names.getBytes(StandardCharsets.UTF_8))
-          + " "
-          + Files.getLastModifiedTime(directory);
-    }
-  }
-
   /** Cuts the list into so many pieces of about equal work. Neighbours stay together. */
   public static List<List<AgentCall.Item>> shares(List<AgentCall.Item> items, int count) {
     double total = work(items);
@@ -123,6 +101,13 @@ public final class TreeCopy {
         : List.of(new AgentCall.Item(0, false, directories, ""));
   }
 
+  /** What the threads of one copy have to report. */
+  private static final class Notes {
+    final Queue<CommandException> failures = new ConcurrentLinkedQueue<>();
+    final Queue<String> remarks = new ConcurrentLinkedQueue<>();
+    final Queue<String> vanished = new ConcurrentLinkedQueue<>();
+  }
+
   /** The work of one thread. */
   interface ShareWork<R> {
     R run(List<AgentCall.Item> items) throws IOException, InterruptedException;
@@ -148,106 +133,7 @@ public final class TreeCopy {
   }
 
   AgentCall.Tree list(AgentCall.Source source) throws IOException, InterruptedException {
-    Path directory = Path.of(source.directory());
-    if (!Files.isDirectory(directory)) {
-      throw new CommandException("there is no directory " + directory);
-    }
-    Process find =
-        TarPipe.start(
-            directory,
-            List.of("find", ".", "-mindepth", "1", "-printf", "%y %s %n %D:%i %b %T@:%m %p\\0"));
-    Future<String> complaints = TarPipe.complaints(find);
-    Map<String, AgentCall.Item> files = new LinkedHashMap<>();
-    List<String> directories = new ArrayList<>();
-    List<String> caches = new ArrayList<>();
-    String failure = "";
-    String skipped = "/"; // find prints the contents of a directory right after it
-    int top = FilesAt.openDirectory(NativeText.of(source.directory()));
-    try (InputStream in = new BufferedInputStream(find.getInputStream())) {
-      for (String line = record(in); !line.isEmpty(); line = record(in)) {
-        progress.addAndGet(line.length());
-        String[] fields = line.split(" ", 7);
-        String name = fields[6];
-        if (name.startsWith(skipped)) {
-          continue;
-        }
-        if (fields[0].equals("d") && source.lastCopy() && isCache(top, name)) {
-          caches.add(source.directory() + NativeText.shown(name.substring(1)));
-          skipped = name + "/";
-        } else if (fields[0].equals("d")) {
-          directories.add(name);
-        } else if (!fields[0].equals("s")) { // a socket means nothing without its process
-          long bytes = fields[0].equals("f") ? Long.parseLong(fields[1]) : 0;
-          if (source.lastCopy() && fields[0].equals("f") && (bytes == 0 || fields[4].equals("0"))) {
-            try {
-              readFirstByte(top, name);
-            } catch (SystemCallException e) {
-              failure =
-                  "cannot read %s%s: %s"
-                      .formatted(directory, NativeText.shown(name.substring(1)), e.getMessage());
-              continue;
-            }
-          }
-          boolean dense = bytes > 0 && fields[4].equals("0") && !isOneHole(top, name);
-          String stamp = fields[3] + ":" + fields[5];
-          files
-              .computeIfAbsent(
-                  fields[2].equals("1") ? name : fields[3],
-                  key -> new AgentCall.Item(bytes, dense, new ArrayList<>(1), stamp))
-              .names()
-              .add(name);
-        }
-      }
-    } finally {
-      LibC.INSTANCE.close(top);
-    }
-    if (find.waitFor() != 0) {
-      failure = "cannot list " + directory + ": " + TarPipe.result(complaints);
-    }
-    return new AgentCall.Tree(List.copyOf(files.values()), directories, caches, failure);
-  }
-
-  private static boolean isCache(int top, String name) {
-    try {
-      return FilesAt.xattr(top, name, Metadata.CACHE) != null;
-    } catch (SystemCallException e) {
-      return false; // copying it fails, too, and says why
-    }
-  }
-
-  /** A file that was lost while it was written looks empty, and tar does not read empty files. */
-  private static void readFirstByte(int top, String name) throws SystemCallException {
-    int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW, 0);
-    long buffer = Memory.allocate(1);
-    try {
-      if (LibC.INSTANCE.pread(file, buffer, 1, 0) < 0) {
-        throw FilesAt.failure();
-      }
-    } finally {
-      Memory.free(buffer);
-      LibC.INSTANCE.close(file);
-    }
-  }
-
-  /** Some filesystems count no blocks for a file that is small, remote or on tape. */
-  private static boolean isOneHole(int top, String name) {
-    try {
-      int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
-      boolean hole =
-          LibC.INSTANCE.lseek(file, 0, LibC.SEEK_DATA) < 0 && LibC.errno() == FilesAt.ENXIO;
-      LibC.INSTANCE.close(file);
-      return hole;
-    } catch (SystemCallException e) {
-      return false; // copying it fails, too, and says why
-    }
-  }
-
-  private static String record(InputStream in) throws IOException {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    for (int b = in.read(); b > 0; b = in.read()) {
-      bytes.write(b);
-    }
-    return bytes.toString(StandardCharsets.ISO_8859_1);
+    return new TreeListing(source, progress).list();
   }
 
   /**
@@ -255,10 +141,9 @@ public final class TreeCopy {
    * Its directories must have been {@linkplain TargetTree#prepare prepared}.
    */
   AgentCall.Copied copy(AgentCall.Copy request) throws IOException, InterruptedException {
-    Queue<CommandException> failures = new ConcurrentLinkedQueue<>();
-    Queue<String> remarks = new ConcurrentLinkedQueue<>();
+    Notes notes = new Notes();
     List<String> warnings =
-        inStreams(request.items(), share -> copyInBatches(request, share, remarks, failures));
+        inStreams(request.items(), share -> copyInBatches(request, share, notes));
     if (request.lastCopy() && !warnings.isEmpty() && !aborted) {
       Process sync = TarPipe.start(Path.of(request.to()), List.of("sync", "-f", "."));
       Future<String> complaints = TarPipe.complaints(sync);
@@ -267,37 +152,45 @@ public final class TreeCopy {
             "cannot write " + request.to() + ": " + TarPipe.result(complaints));
       }
     }
-    if (!failures.isEmpty()) {
-      throw failures.remove();
+    if (!notes.failures.isEmpty()) {
+      throw notes.failures.remove();
     }
     String warning = warnings.stream().filter(text -> !text.isEmpty()).findFirst().orElse("");
-    return new AgentCall.Copied(warning, List.copyOf(remarks));
+    return new AgentCall.Copied(warning, List.copyOf(notes.remarks), List.copyOf(notes.vanished));
   }
 
-  private String copyInBatches(
-      AgentCall.Copy request,
-      List<AgentCall.Item> items,
-      Queue<String> remarks,
-      Queue<CommandException> failures)
+  private String copyInBatches(AgentCall.Copy request, List<AgentCall.Item> items, Notes notes)
       throws IOException, InterruptedException {
     String warning = "";
-    for (List<AgentCall.Item> batch : batches(items)) {
+    for (List<AgentCall.Item> batch : batches(request, items)) {
       try {
-        String said = copyWithRetries(request, batch, remarks);
+        String said = copyWithRetries(request, batch, notes);
         warning = warning.isEmpty() ? said : warning;
       } catch (CommandException e) {
         if (!request.lastCopy() || aborted) {
           throw e;
         }
-        failures.add(e);
+        notes.failures.add(e);
       }
     }
     return warning;
   }
 
-  /** All items of a batch are dense, or none is. */
-  private static List<List<AgentCall.Item>> batches(List<AgentCall.Item> items) {
-    return items.stream().collect(Collectors.groupingBy(AgentCall.Item::dense)).values().stream()
+  private static List<String> tarOptions(AgentCall.Copy request, AgentCall.Item item) {
+    List<String> options = new ArrayList<>(item.dense() ? List.of() : List.of("--sparse"));
+    if (item.names().stream().anyMatch(request.input()::follows)) {
+      options.addAll(List.of("--dereference", "--hard-dereference"));
+    }
+    return options;
+  }
+
+  /** All items of a batch need the same options. */
+  private static List<List<AgentCall.Item>> batches(
+      AgentCall.Copy request, List<AgentCall.Item> items) {
+    return items.stream()
+        .collect(Collectors.groupingBy(item -> tarOptions(request, item)))
+        .values()
+        .stream()
         .flatMap(
             kind ->
                 shares(kind, (int) Math.min(kind.size(), Math.ceil(work(kind) / BATCH_BYTES)))
@@ -310,14 +203,13 @@ public final class TreeCopy {
    * Network filesystems may answer ESTALE while other hosts change the same directory. A target
    * without hard links gets a copy for each name.
    */
-  private String copyWithRetries(
-      AgentCall.Copy request, List<AgentCall.Item> items, Queue<String> remarks)
+  private String copyWithRetries(AgentCall.Copy request, List<AgentCall.Item> items, Notes notes)
       throws IOException, InterruptedException {
     List<String> names = items.stream().flatMap(item -> item.names().stream()).toList();
-    List<String> options = new ArrayList<>(items.get(0).dense() ? List.of() : List.of("--sparse"));
+    List<String> options = tarOptions(request, items.get(0));
     for (int attempt = 1; ; attempt++) {
       try {
-        return copy(request, names, options, remarks);
+        return copy(request, names, options, notes);
       } catch (CommandException e) {
         String reason = String.valueOf(e.getMessage());
         boolean lacksLinks = reason.contains(": Cannot hard link to ");
@@ -331,20 +223,24 @@ public final class TreeCopy {
     }
   }
 
-  private String copy(
-      AgentCall.Copy request, List<String> names, List<String> options, Queue<String> remarks)
+  private String copy(AgentCall.Copy request, List<String> names, List<String> options, Notes notes)
       throws IOException, InterruptedException {
     if (!request.lastCopy() || request.directories()) {
       makeParents(request.to(), names);
-      return tar.pipe(request, names, options, List.of());
+      return tar.pipe(
+          request,
+          names,
+          options,
+          List.of(),
+          () -> notes.vanished.addAll(dropVanished(request, names)));
     }
     unfinished.incrementAndGet();
-    try (UnfinishedCopies copies = new UnfinishedCopies(request, names, remarks::add)) {
+    try (UnfinishedCopies copies = new UnfinishedCopies(request, names, notes.remarks::add)) {
       String warning;
       checkNotAborted();
       try {
         makeParents(request.to(), copies.temporaryNames());
-        warning = tar.pipe(request, copies.names(), options, List.of(copies.tarOption()));
+        warning = tar.pipe(request, copies.names(), options, List.of(copies.tarOption()), () -> {});
       } catch (CommandException e) {
         checkNotAborted();
         copies.finish(true, progress::incrementAndGet);
@@ -355,6 +251,31 @@ public final class TreeCopy {
     } finally {
       unfinished.decrementAndGet();
     }
+  }
+
+  /**
+   * Returns the names that the source has lost during a stage-in. Nothing of them stays in the
+   * cluster: tar pads a file that goes stale, and a parent is made before its files are read.
+   */
+  private static List<String> dropVanished(AgentCall.Copy request, List<String> names) {
+    TargetTree source = new TargetTree(request.from());
+    TargetTree copy = new TargetTree(request.to());
+    List<String> vanished = new ArrayList<>();
+    for (int i = names.size() - 1; i >= 0; i--) { // a directory comes before its entries
+      String name = names.get(i);
+      Optional<FileStat> copied = copy.find(name);
+      try {
+        if (copied.isEmpty()) {
+          vanished.add(name);
+        } else if (source.find(name).isEmpty()) {
+          copy.remove(name, copied.get().isDirectory());
+          vanished.add(name);
+        }
+      } catch (SystemCallException e) {
+        // It is a directory whose files were copied in time.
+      }
+    }
+    return vanished;
   }
 
   /**

@@ -9,10 +9,13 @@ import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Files that are being staged out. Each is written into a temporary directory beside its place, and
@@ -62,25 +65,26 @@ final class UnfinishedCopies implements AutoCloseable {
   }
 
   /**
-   * Gives the files their names.
+   * Gives the files their names. A database and its {@link Journals} get theirs together.
    *
    * @param compare whether some may be incomplete. Those are left out
    * @param progress runs after each file
    */
   void finish(boolean compare, Runnable progress) {
+    Set<String> all = Set.copyOf(names);
+    Set<String> oldJournals = Set.copyOf(request.input().journals());
     for (String name : names) {
-      try {
-        if (!compare || isComplete(name)) {
-          keepOtherVersion(name);
-          FilesAt.rename(
-              FilesAt.AT_FDCWD,
-              target.path(temporaryName(name)),
-              FilesAt.AT_FDCWD,
-              target.path(name),
-              true);
+      if (Journals.databaseOf(name).filter(one -> isDatabase(one, all)).isEmpty()) {
+        List<String> files = new ArrayList<>(List.of(name));
+        boolean isDatabase = isDatabase(name, all);
+        files.addAll(isDatabase ? Journals.of(name, all) : List.of());
+        try {
+          if (!compare || files.stream().allMatch(this::isComplete)) {
+            replace(files, isDatabase ? Journals.of(name, oldJournals) : List.of());
+          }
+        } catch (SystemCallException e) {
+          failure = target.shown(name) + ": " + e.getMessage();
         }
-      } catch (SystemCallException e) {
-        failure = target.shown(name) + ": " + e.getMessage();
       }
       progress.run();
     }
@@ -89,21 +93,106 @@ final class UnfinishedCopies implements AutoCloseable {
     }
   }
 
-  /** Sets a file aside that is newer than its replacement, or was edited after the stage-in. */
-  private void keepOtherVersion(String name) throws SystemCallException {
+  /** A journal has no journals of its own. */
+  private static boolean isDatabase(String name, Set<String> all) {
+    return all.contains(name) && Journals.databaseOf(name).isEmpty();
+  }
+
+  /**
+   * No journal of the target is ever beside another version of its file: all step aside first. They
+   * are then deleted, unless the target has anything that the cluster has not seen.
+   *
+   * @param files a file, and then its journals
+   */
+  private void replace(List<String> files, List<String> oldJournals) throws SystemCallException {
+    String name = files.get(0);
+    for (String file : files) {
+      relink(file);
+    }
+    List<String> old = new ArrayList<>(oldJournals);
+    old.removeIf(journal -> target.find(journal).filter(FileStat::isFile).isEmpty());
+    boolean keeps = isOtherVersion(name);
+    for (String journal : old) {
+      keeps |= files.contains(journal) ? isOtherVersion(journal) : !isAsStaged(journal);
+    }
+    if (keeps && target.find(name).filter(stat -> !stat.isDirectory()).isPresent()) {
+      old.add(name);
+    }
+    String backup = old.isEmpty() ? "" : swap(name, old);
+    if (old.isEmpty()) {
+      target.rename(temporaryName(name), name);
+    }
+    for (String journal : files.subList(1, files.size())) {
+      target.rename(temporaryName(journal), journal);
+    }
+    for (String file : old) {
+      String aside = backup + file.substring(name.length());
+      if (!keeps) {
+        target.remove(aside, false);
+      } else {
+        remarks.accept(
+            (file.equals(name) && old.size() == 1
+                    ? "%s was changed outside of the cluster. That version is kept as %s"
+                    : "%s belongs to another version of its database, and is kept as %s")
+                .formatted(target.shown(file), target.shown(aside)));
+      }
+    }
+  }
+
+  /**
+   * Sets the old files aside and gives the new one its name, or does neither.
+   *
+   * @return the name that they now begin with
+   */
+  private String swap(String name, List<String> old) throws SystemCallException {
+    List<String> suffixes = old.stream().map(file -> file.substring(name.length())).toList();
+    String backup =
+        target.backupName(name, Stream.concat(Stream.of(""), suffixes.stream()).toList());
+    int moved = 0;
+    try {
+      for (; moved < old.size(); moved++) {
+        target.rename(old.get(moved), backup + suffixes.get(moved));
+      }
+      target.rename(temporaryName(name), name);
+      return backup;
+    } catch (SystemCallException e) {
+      while (--moved >= 0) {
+        target.rename(backup + suffixes.get(moved), old.get(moved));
+      }
+      throw e;
+    }
+  }
+
+  /** Gives the copy of a symlink the text that {@link MountLinks} has chosen. */
+  private void relink(String name) throws SystemCallException {
+    String text = request.input().links().get(name);
+    if (text != null && !request.input().follows(name)) {
+      String path = target.path(temporaryName(name));
+      FileStat link = FilesAt.stat(path);
+      FilesAt.remove(FilesAt.AT_FDCWD, path, false);
+      FilesAt.makeSymlink(text, FilesAt.AT_FDCWD, path);
+      if (FilesAt.stat(path).uid() != link.uid()) {
+        FilesAt.setOwner(FilesAt.AT_FDCWD, path, link.uid(), link.gid());
+      }
+      FilesAt.setTimes(FilesAt.AT_FDCWD, path, null, link.modified());
+    }
+  }
+
+  private boolean isAsStaged(String name) {
+    StagedInput.Version staged = request.input().versions().get(name);
+    return staged != null && target.find(name).filter(staged::has).isPresent();
+  }
+
+  /** Whether the target's file is newer than its replacement, or was edited after the stage-in. */
+  private boolean isOtherVersion(String name) throws SystemCallException {
     Optional<FileStat> old = target.find(name).filter(stat -> !stat.isDirectory());
     if (old.isEmpty()) {
-      return;
+      return false;
     }
     long theirs = FileVersions.modified(old.get());
     long ours = FileVersions.modified(FilesAt.stat(target.path(temporaryName(name))));
-    StagedInput.Version staged = request.input().versions().get(name);
-    boolean known = theirs == ours || (staged != null && theirs == staged.modified());
-    if (!known && (theirs > ours || request.input().isTarget()) && !isSameAsCopy(name)) {
-      remarks.accept(
-          "%s was changed outside of the cluster. That version is kept as %s"
-              .formatted(target.shown(name), target.shown(target.setAside(name))));
-    }
+    boolean known = theirs == ours || isAsStaged(name);
+    return !known && (theirs > ours || request.input().isTarget()) && !isSameAsCopy(name);
   }
 
   private boolean isSameAsCopy(String name) {
@@ -118,7 +207,9 @@ final class UnfinishedCopies implements AutoCloseable {
     String original = NativeText.of(request.from()) + name.substring(1);
     String copy = target.path(temporaryName(name));
     try {
-      return haveSameContents(original, copy);
+      return request.input().follows(name)
+          ? FilesAt.stat(copy).isFile() && haveSameBytes(original, copy)
+          : haveSameContents(original, copy);
     } catch (IOException e) {
       return false; // tar has reported it
     }

@@ -12,6 +12,7 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -47,11 +48,12 @@ class JobChangesTest {
   }
 
   private List<AgentCall.Item> files(Path directory) throws Exception {
-    return copier.list(new AgentCall.Source("" + directory, false)).files();
+    return copier.list(AgentCall.Source.outside("" + directory)).files();
   }
 
   private AgentCall.Copy request(List<AgentCall.Item> items, Path target) {
-    AgentCall.Input known = new AgentCall.Input(input.versionsOf(items), target.equals(source));
+    AgentCall.Input known =
+        new AgentCall.Input(input.versions(), target.equals(source), Map.of(), List.of());
     return new AgentCall.Copy("" + cluster, "" + target, items, true, false, known);
   }
 

@@ -78,7 +78,7 @@ class TreeCopyTest {
         .hasMessageContaining("Input/output error");
 
     AgentCall.Tree tree =
-        new TreeCopy(new AtomicLong()).list(new AgentCall.Source("" + from, true));
+        new TreeCopy(new AtomicLong()).list(new AgentCall.Source("" + from, "" + from, ""));
 
     assertThat(tree.failure()).contains("stable_secret: Input/output error");
     assertThat(tree.files())
@@ -92,7 +92,7 @@ class TreeCopyTest {
     Path from = Path.of("/sys/class/net/lo/statistics");
     assumeThat(from).exists();
     TreeCopy copier = new TreeCopy(new AtomicLong());
-    AgentCall.Tree tree = copier.list(new AgentCall.Source("" + from, false));
+    AgentCall.Tree tree = copier.list(AgentCall.Source.outside("" + from));
 
     copier.copy(
         new AgentCall.Copy("" + from, "" + to, tree.files(), false, false, AgentCall.Input.NONE));

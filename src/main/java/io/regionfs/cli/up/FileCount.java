@@ -1,0 +1,84 @@
+package io.regionfs.cli.up;
+
+import io.regionfs.archive.Exclusions;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SystemCallException;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Queue;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+
+/**
+ * The regular files at or below a path of the mount, without caches and the directories of persist.
+ * What cannot be read is left out.
+ *
+ * @param bytes without holes
+ * @param largest the path of the largest file; empty if there is none
+ * @param complete false: there may be more
+ */
+record FileCount(long files, long bytes, String largest, boolean complete) {
+  /**
+   * @param path as {@link NativeText}
+   * @param stops is asked before each file
+   */
+  static FileCount of(String path, Predicate<FileStat> counts, BooleanSupplier stops) {
+    Queue<String> left = new ArrayDeque<>(List.of(path));
+    Set<Long> linked = new HashSet<>();
+    long files = 0;
+    long bytes = 0;
+    String largest = "";
+    long most = -1;
+    do {
+      String name = left.remove();
+      try {
+        FileStat stat = FilesAt.stat(name);
+        if (stat.isDirectory()) {
+          left.addAll(entries(name));
+        } else if (stat.isFile()
+            && counts.test(stat)
+            && (stat.links() == 1 || linked.add(stat.inode()))) {
+          files++;
+          bytes += Math.min(stat.size(), stat.allocatedBytes());
+          largest = stat.size() > most ? name : largest;
+          most = Math.max(most, stat.size());
+        }
+      } catch (SystemCallException e) {
+        // The job has removed it.
+      }
+    } while (!left.isEmpty() && !stops.getAsBoolean());
+    return new FileCount(files, bytes, largest, left.isEmpty());
+  }
+
+  static FileCount of(Path path, Predicate<FileStat> counts, BooleanSupplier stops) {
+    return of(NativeText.of(path), counts, stops);
+  }
+
+  /** The paths of a directory's entries. A cache has none. */
+  static List<String> entries(String path) throws SystemCallException {
+    int directory = FilesAt.openDirectory(path);
+    try {
+      return FilesAt.xattr(directory, ".", Metadata.CACHE) != null
+          ? List.of()
+          : FilesAt.list(directory).stream()
+              .filter(entry -> !entry.name().startsWith(Exclusions.OWN_PREFIX))
+              .map(entry -> path + "/" + entry.name())
+              .toList();
+    } finally {
+      LibC.INSTANCE.close(directory);
+    }
+  }
+
+  String text() {
+    return (complete ? "" : "at least ") + Counts.files(files) + ", " + Sizes.format(bytes);
+  }
+}

@@ -1,0 +1,174 @@
+package io.regionfs.cli.up;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Program;
+import io.regionfs.posix.Processes;
+import io.regionfs.temporary.Agents;
+import io.regionfs.temporary.ServiceWatch;
+import io.regionfs.temporary.StageOut;
+import io.regionfs.temporary.Staging;
+import io.regionfs.temporary.Startup;
+import io.regionfs.temporary.agent.AgentCall;
+import io.regionfs.temporary.agent.ClusterPlan;
+import io.regionfs.threads.DaemonThreads;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/**
+ * What {@code run} does with the files when its command has ended: the last pass and the stage-out.
+ *
+ * @param deletes whether the stage-out removes what the job has removed
+ */
+record LastSave(
+    Startup.Cluster cluster,
+    Agents agents,
+    ServiceWatch service,
+    PersistedDirectories persisted,
+    UnsavedFiles unsaved,
+    boolean deletes) {
+  private static final long SIGNAL_MILLIS = 500;
+
+  /**
+   * Returns whether all is saved.
+   *
+   * @param jobEnds whether Slurm is ending the job
+   */
+  boolean run(boolean jobEnds) {
+    if (jobEnds) {
+      return despiteSignals(this::saveAtJobEnd);
+    }
+    if (stageOut().isEmpty() && persisted.isEmpty()) {
+      reportUsers();
+      return true;
+    }
+    // In a batch job, a signal warns that time is short. Nobody could repeat the stage-out then.
+    if (cluster.plan().job().isEmpty() || Processes.isInputTerminal()) {
+      absorbSignal();
+      return saveAndEnd();
+    }
+    return despiteSignals(this::saveAndEnd);
+  }
+
+  static boolean despiteSignals(Supplier<Boolean> work) {
+    return CompletableFuture.supplyAsync(work, task -> DaemonThreads.start(task, "finish")).join();
+  }
+
+  private Optional<Path> stageOut() {
+    return Optional.ofNullable(cluster.plan().stageOut()).map(Path::of);
+  }
+
+  /** A stage-out that Slurm cuts short would leave a mix of old and new files. */
+  private boolean saveAtJobEnd() {
+    service.close(); // the agents end the mounts in time
+    if (stageOut().isPresent()) {
+      say("the job is ending, so nothing is staged out: sbatch --signal warns in time");
+    }
+    try {
+      if (persisted.finish()) {
+        unsaved.warning(Optional.empty()).ifPresent(this::say);
+        return stageOut().isEmpty();
+      }
+      say("the job is ending, and the newest changes are not persisted");
+    } catch (InterruptedException e) {
+      say("interrupted");
+    }
+    return false;
+  }
+
+  private void reportUsers() {
+    try {
+      agents.reportUsers(cluster.plan().hosts());
+    } catch (InterruptedException e) {
+      return; // the signal that has ended the command, whose exit code counts
+    }
+  }
+
+  /** Ctrl-C may end the command before its interrupt arrives here. It is not for the stage-out. */
+  private static void absorbSignal() {
+    try {
+      TimeUnit.MILLISECONDS.sleep(SIGNAL_MILLIS);
+    } catch (InterruptedException e) {
+      return; // that was it
+    }
+  }
+
+  /**
+   * The cluster is kept first, so that neither a broken connection nor a kill loses the results.
+   */
+  private boolean saveAndEnd() {
+    ClusterPlan plan = cluster.plan();
+    boolean saved = false;
+    try {
+      Agents.Results<AgentCall.Empty> kept =
+          agents.each("detaching", plan.hosts(), AgentCall.KEEP, host -> plan.kept());
+      agents.reporter().say(kept.failures());
+      List<String> mounted = List.copyOf(kept.replies().keySet());
+      save(mounted);
+      saved = true;
+      service.close();
+      Agents.Results<AgentCall.Empty> removed =
+          agents.each("unmounting", plan.hosts(), AgentCall.REMOVE, host -> Agents.NOTHING);
+      agents.reporter().say(removed.failures());
+      // Not earlier: a new agent removes what a killed one has left, with its files.
+      agents.release(List.copyOf(kept.failures().keySet()));
+      List<String> reached = new ArrayList<>(mounted);
+      reached.addAll(agents.open(kept.failures().keySet()).replies().keySet());
+      StageOut.checkMountPoints(agents, plan, reached);
+      return true;
+    } catch (CommandException | IOException e) {
+      say("" + e.getMessage());
+    } catch (InterruptedException e) {
+      say("interrupted");
+    }
+    service.close();
+    if (!saved && !service.isLost()) {
+      sayRemedies();
+    }
+    return false;
+  }
+
+  private void save(List<String> mounted) throws InterruptedException {
+    ClusterPlan plan = cluster.plan();
+    boolean isPersisted = persisted.finish();
+    agents.reportUsers(mounted); // not earlier, or it would name this process
+    if (stageOut().isPresent()) {
+      List<String> lenders = cluster.hosts().stream().filter(mounted::contains).toList();
+      StageOut.run(Staging.to(stageOut().get(), agents, lenders), plan, mounted, deletes);
+    }
+    if (!isPersisted) {
+      throw new CommandException("the newest changes are not persisted");
+    }
+    Path stagedOut = Path.of(plan.mountPoint(), Objects.toString(plan.stageOutFrom(), ""));
+    unsaved.warning(stageOut().map(any -> stagedOut)).ifPresent(this::say);
+  }
+
+  private void sayRemedies() {
+    ClusterPlan plan = cluster.plan();
+    String until =
+        plan.job().isEmpty()
+            ? ""
+            : " until the job ends (at once, if 'run' is the job's last command)";
+    List<String> remedies = new ArrayList<>(persisted.remedies());
+    String step = remedies.isEmpty() ? "the stage-out" : "the last generation";
+    List<Object> down = new ArrayList<>(plan.arguments("down", plan.hosts()));
+    stageOut().ifPresent(target -> down.addAll(List.of("--stage-out", target)));
+    if (deletes) {
+      down.add(StageOut.DELETE_OPTION);
+    }
+    remedies.add(Program.command(down.toArray()));
+    say(
+        "%s has failed, so %s stays up with its files%s. Save them with: %s"
+            .formatted(step, plan.mountPoint(), until, String.join(" && ", remedies)));
+  }
+
+  private void say(String text) {
+    agents.reporter().say(text);
+  }
+}

@@ -1,0 +1,73 @@
+package io.regionfs.temporary.agent;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * The files that databases keep beside themselves. A database replays whichever journal it finds,
+ * so a stage-out takes a file and its journals as one. Names are as in {@link TreeCopy}.
+ */
+public final class Journals {
+  /** Those of SQLite, and of DuckDB. */
+  private static final List<String> SUFFIXES = List.of("-journal", "-wal", "-shm", ".wal");
+
+  private Journals() {}
+
+  /** Empty unless this is the name of a journal. */
+  static Optional<String> databaseOf(String name) {
+    for (String suffix : SUFFIXES) {
+      if (name.endsWith(suffix) && !name.endsWith("/" + suffix)) {
+        return Optional.of(name.substring(0, name.length() - suffix.length()));
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Those of these names that are journals of the database. */
+  static List<String> of(String database, Set<String> names) {
+    return SUFFIXES.stream().map(suffix -> database + suffix).filter(names::contains).toList();
+  }
+
+  static boolean hasPair(List<String> names) {
+    return names.stream().anyMatch(name -> databaseOf(name).filter(names::contains).isPresent());
+  }
+
+  /** Makes one item of each database and its journals, so that one tar copies them. */
+  public static List<AgentCall.Item> join(List<AgentCall.Item> items) {
+    Set<String> databases =
+        items.stream()
+            .flatMap(item -> item.names().stream())
+            .flatMap(name -> databaseOf(name).stream())
+            .collect(Collectors.toSet());
+    List<AgentCall.Item> joined = new ArrayList<>();
+    Map<String, Integer> places = new HashMap<>();
+    for (AgentCall.Item item : items) {
+      List<String> keys =
+          item.names().stream()
+              .map(name -> databases.contains(name) ? name : databaseOf(name).orElse(name))
+              .filter(databases::contains)
+              .toList();
+      int place = keys.stream().filter(places::containsKey).map(places::get).findFirst().orElse(-1);
+      if (place < 0) {
+        keys.forEach(key -> places.put(key, joined.size()));
+        joined.add(item);
+      } else {
+        keys.forEach(key -> places.putIfAbsent(key, place));
+        joined.set(place, join(joined.get(place), item));
+      }
+    }
+    return joined;
+  }
+
+  private static AgentCall.Item join(AgentCall.Item one, AgentCall.Item other) {
+    List<String> names = new ArrayList<>(one.names());
+    names.addAll(other.names());
+    return new AgentCall.Item(
+        one.bytes() + other.bytes(), one.dense() || other.dense(), names, one.stamp());
+  }
+}

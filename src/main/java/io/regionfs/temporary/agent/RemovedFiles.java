@@ -1,0 +1,76 @@
+package io.regionfs.temporary.agent;
+
+import io.regionfs.archive.EvictionAttributes;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SystemCallException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * The staged-in files that a job has removed, and that the target of its stage-out still has. One
+ * is deleted there only if that is asked for, and if it is as it was staged in. For one request.
+ */
+final class RemovedFiles {
+  private final AgentCall.Removal request;
+  private final TargetTree target;
+  private final Map<String, Boolean> evicting = new HashMap<>();
+  private final AgentCall.Removed done =
+      new AgentCall.Removed(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+
+  RemovedFiles(AgentCall.Removal request) {
+    this.request = request;
+    this.target = new TargetTree(request.to());
+  }
+
+  AgentCall.Removed apply(Runnable progress) {
+    // The entries of a directory come before it.
+    for (String name :
+        request.versions().keySet().stream().sorted(Comparator.reverseOrder()).toList()) {
+      target.find(name).ifPresent(found -> apply(name, found));
+      progress.run();
+    }
+    return done;
+  }
+
+  private void apply(String name, FileStat found) {
+    boolean isAsStaged = request.versions().getOrDefault(name, StagedInput.Version.NONE).has(found);
+    try {
+      if (found.isDirectory()) {
+        if (request.deletes() && !mayBeEvicted(name) && target.entries(name).isEmpty()) {
+          target.remove(name, true);
+        }
+      } else if (request.deletes() && isAsStaged && !mayBeEvicted(name)) {
+        target.remove(name, false);
+        done.deleted().add(name);
+      } else {
+        done.kept().add(name);
+      }
+    } catch (SystemCallException e) {
+      if (e.errno() != FilesAt.ENOENT) {
+        done.failures().add("cannot remove " + target.shown(name) + ": " + e.getMessage());
+      }
+    }
+  }
+
+  /** A directory that evicts removes files without the job. */
+  private boolean mayBeEvicted(String name) throws SystemCallException {
+    String parent = TreeCopy.parent(name);
+    Boolean known = evicting.get(parent);
+    if (known == null) {
+      Path directory = Path.of(request.from() + NativeText.shown(parent.substring(1)));
+      boolean isThere =
+          parent.equals(".") || Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS);
+      known =
+          isThere ? EvictionAttributes.evictingAbove(directory).isPresent() : mayBeEvicted(parent);
+      evicting.put(parent, known);
+    }
+    return known;
+  }
+}

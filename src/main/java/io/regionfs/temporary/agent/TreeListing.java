@@ -1,0 +1,227 @@
+package io.regionfs.temporary.agent;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.meta.Metadata;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SystemCallException;
+import java.io.BufferedInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Lists a tree with GNU find. Names are as in {@link TreeCopy}. For one listing. */
+final class TreeListing {
+  private static final Pattern VANISHED =
+      Pattern.compile("find: '\\./(.+)': (" + TarPipe.NO_SUCH_FILE + "|Stale file handle)");
+
+  private final AgentCall.Source source;
+  private final AtomicLong progress;
+  private final Map<String, AgentCall.Item> files = new LinkedHashMap<>();
+  private final List<String> directories = new ArrayList<>();
+  private final List<String> caches = new ArrayList<>();
+  private final List<String> vanished = new ArrayList<>();
+  private final Queue<Link> symlinks = new ArrayDeque<>();
+  private String failure = "";
+  private int top = -1;
+
+  /**
+   * @param root the name of the listed directory that has it
+   */
+  private record Link(String name, String root) {}
+
+  TreeListing(AgentCall.Source source, AtomicLong progress) {
+    this.source = source;
+    this.progress = progress;
+  }
+
+  AgentCall.Tree list() throws IOException, InterruptedException {
+    Path directory = Path.of(source.directory());
+    if (!Files.isDirectory(directory)) {
+      throw new CommandException("there is no directory " + directory);
+    }
+    top = FilesAt.openDirectory(NativeText.of(source.directory()));
+    try {
+      find(directory, ".");
+      if (!source.lastCopy()) {
+        return tree(Map.of(), List.of());
+      }
+      MountLinks links = new MountLinks(source);
+      for (Link link = symlinks.poll(); link != null; link = symlinks.poll()) {
+        follow(link.name, links.decide(link.name, link.root));
+        progress.incrementAndGet();
+      }
+      return tree(links.changes(), links.remarks());
+    } finally {
+      LibC.INSTANCE.close(top);
+    }
+  }
+
+  private AgentCall.Tree tree(Map<String, String> links, List<String> remarks) {
+    return new AgentCall.Tree(
+        List.copyOf(files.values()), directories, caches, failure, links, remarks, vanished);
+  }
+
+  private void follow(String name, Optional<String> real) throws IOException, InterruptedException {
+    if (real.isEmpty()) {
+      return;
+    }
+    files.remove(name);
+    FileStat stat = FilesAt.stat(real.get());
+    if (stat.isFile()) {
+      String stamp = stat.inode() + ":" + stat.modified() + ":" + stat.mode();
+      addFile(name, name, stat.size(), stat.allocatedBytes() == 0, stamp);
+      return;
+    }
+    directories.add(name);
+    // A Path cannot have every name, but that of a descriptor.
+    int directory = FilesAt.openDirectory(real.get());
+    try {
+      find(Path.of("/proc/" + ProcessHandle.current().pid() + "/fd/" + directory), name);
+    } finally {
+      LibC.INSTANCE.close(directory);
+    }
+  }
+
+  /**
+   * @param root the directory's name in the tree
+   */
+  private void find(Path directory, String root) throws IOException, InterruptedException {
+    Process find =
+        TarPipe.start(
+            directory,
+            List.of("find", ".", "-mindepth", "1", "-printf", "%y %s %n %D:%i %b %T@:%m %p\\0"));
+    Future<String> complaints = TarPipe.complaints(find, this::takeVanished);
+    String skipped = "/"; // find prints the contents of a directory right after it
+    try (InputStream in = new BufferedInputStream(find.getInputStream())) {
+      for (String line = record(in); !line.isEmpty(); line = record(in)) {
+        progress.addAndGet(line.length());
+        String[] fields = line.split(" ", 7);
+        String name = root + fields[6].substring(1);
+        if (name.startsWith(skipped)) {
+          continue;
+        }
+        if (fields[0].equals("d") && source.lastCopy() && isCache(name)) {
+          caches.add(shown(name));
+          skipped = name + "/";
+        } else {
+          add(name, root, fields);
+        }
+      }
+    }
+    String complaint = TarPipe.result(complaints);
+    int exitCode = find.waitFor();
+    if (exitCode != 0 && (exitCode > 1 || !complaint.isEmpty() || vanished.isEmpty())) {
+      failure = "cannot list " + shown(root) + ": " + complaint;
+    }
+  }
+
+  /** Other jobs may change a directory while it is staged in. */
+  private boolean takeVanished(String complaint) {
+    Matcher parts = VANISHED.matcher(complaint);
+    return !source.lastCopy()
+        && parts.matches()
+        && vanished.add("./" + NativeText.of(parts.group(1)));
+  }
+
+  private void add(String name, String root, String[] fields) {
+    String stamp = fields[3] + ":" + fields[5];
+    String key = fields[2].equals("1") ? name : fields[3];
+    switch (fields[0]) {
+      case "d" -> directories.add(name);
+      case "s" -> {} // a socket means nothing without its process
+      case "f" -> addFile(key, name, Long.parseLong(fields[1]), fields[4].equals("0"), stamp);
+      case "l" -> {
+        symlinks.add(new Link(name, root));
+        // Each name of a link may lead elsewhere.
+        put(source.lastCopy() ? name : key, name, 0, false, stamp);
+      }
+      default -> put(key, name, 0, false, stamp);
+    }
+  }
+
+  private void addFile(String key, String name, long bytes, boolean lacksBlocks, String stamp) {
+    try {
+      if (source.lastCopy() && (bytes == 0 || lacksBlocks)) {
+        readFirstByte(name);
+      }
+      put(key, name, bytes, bytes > 0 && lacksBlocks && !isOneHole(name), stamp);
+    } catch (SystemCallException e) {
+      failure = "cannot read %s: %s".formatted(shown(name), e.getMessage());
+    }
+  }
+
+  /**
+   * @param key the same for all names of a file
+   */
+  private void put(String key, String name, long bytes, boolean dense, String stamp) {
+    files
+        .computeIfAbsent(key, any -> new AgentCall.Item(bytes, dense, new ArrayList<>(1), stamp))
+        .names()
+        .add(name);
+  }
+
+  private String shown(String name) {
+    return source.directory() + NativeText.shown(name.substring(1));
+  }
+
+  private boolean isCache(String name) {
+    try {
+      return FilesAt.xattr(top, name, Metadata.CACHE) != null;
+    } catch (SystemCallException e) {
+      return false; // copying it fails, too, and says why
+    }
+  }
+
+  /** A file that was lost while it was written looks empty, and tar does not read empty files. */
+  private void readFirstByte(String name) throws SystemCallException {
+    int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
+    long buffer = Memory.allocate(1);
+    try {
+      if (LibC.INSTANCE.pread(file, buffer, 1, 0) < 0) {
+        throw FilesAt.failure();
+      }
+    } finally {
+      Memory.free(buffer);
+      LibC.INSTANCE.close(file);
+    }
+  }
+
+  /** Some filesystems count no blocks for a file that is small, remote or on tape. */
+  private boolean isOneHole(String name) {
+    try {
+      int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
+      boolean hole =
+          LibC.INSTANCE.lseek(file, 0, LibC.SEEK_DATA) < 0 && LibC.errno() == FilesAt.ENXIO;
+      LibC.INSTANCE.close(file);
+      return hole;
+    } catch (SystemCallException e) {
+      return false; // copying it fails, too, and says why
+    }
+  }
+
+  private static String record(InputStream in) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    for (int b = in.read(); b > 0; b = in.read()) {
+      bytes.write(b);
+    }
+    return bytes.toString(StandardCharsets.ISO_8859_1);
+  }
+}

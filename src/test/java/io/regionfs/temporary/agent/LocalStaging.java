@@ -1,0 +1,71 @@
+package io.regionfs.temporary.agent;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** The steps of one agent in a stage-in and a stage-out, with a local directory for the mount. */
+final class LocalStaging {
+  private final TreeCopy copier = new TreeCopy(new AtomicLong());
+  private final JobChanges changes = new JobChanges(new AtomicLong());
+  private final Path mount;
+  private StagedInput input = StagedInput.NONE;
+  private String origin = "";
+
+  LocalStaging(Path mount) {
+    this.mount = mount;
+  }
+
+  AgentCall.Tree list(Path source) throws IOException, InterruptedException {
+    return copier.list(AgentCall.Source.outside("" + source));
+  }
+
+  /** Returns the names that have vanished. */
+  List<String> in(Path source, AgentCall.Tree tree) throws IOException, InterruptedException {
+    List<String> vanished = new ArrayList<>(tree.vanished());
+    for (boolean directories : List.of(false, true)) {
+      var items = directories ? TreeCopy.together(tree.directories()) : tree.files();
+      var request =
+          new AgentCall.Copy(
+              "" + source, "" + mount, items, false, directories, AgentCall.Input.NONE);
+      vanished.addAll(copier.copy(request).vanished());
+    }
+    List<AgentCall.Item> all = new ArrayList<>(tree.files());
+    all.addAll(TreeCopy.items(tree.directories()));
+    input = changes.record(new AgentCall.Share("" + mount, all));
+    origin = "" + source;
+    return vanished;
+  }
+
+  /** Returns the remarks. */
+  List<String> out(Path from, Path to) throws IOException, InterruptedException {
+    boolean toSource = origin.equals("" + to);
+    var tree = copier.list(new AgentCall.Source("" + from, "" + mount, toSource ? origin : ""));
+    if (!tree.failure().isEmpty()) {
+      throw new IOException(tree.failure());
+    }
+    var prepared = new TargetTree("" + to).prepare(tree.directories(), () -> {});
+    var known = new AgentCall.Input(input.versions(), toSource, tree.links(), prepared.journals());
+    List<AgentCall.Item> files =
+        changes
+            .select(
+                new AgentCall.Copy(
+                    "" + from, "" + to, Journals.join(tree.files()), true, false, known))
+            .items();
+    List<String> remarks = new ArrayList<>(tree.remarks());
+    remarks.addAll(
+        copier.copy(new AgentCall.Copy("" + from, "" + to, files, true, false, known)).remarks());
+    var directories = TreeCopy.together(tree.directories());
+    copier.copy(new AgentCall.Copy("" + from, "" + to, directories, true, true, known));
+    return remarks;
+  }
+
+  AgentCall.Removed applyRemovals(Path to, boolean deletes)
+      throws IOException, InterruptedException {
+    var missing = input.missingIn(list(mount));
+    return new RemovedFiles(new AgentCall.Removal("" + mount, "" + to, missing, deletes))
+        .apply(() -> {});
+  }
+}
