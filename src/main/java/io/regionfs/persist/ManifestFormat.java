@@ -29,6 +29,7 @@ import java.util.NoSuchElementException;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,6 +50,13 @@ final class ManifestFormat {
           FileStat.FIFO, "fifo",
           FileStat.CHARACTER_DEVICE, "character-device",
           FileStat.BLOCK_DEVICE, "block-device");
+
+  /**
+   * Others, such as system.nfs4_acl and lustre.lov, belong to the filesystem of an imported or
+   * edited directory. No job could load them.
+   */
+  private static final Pattern PORTABLE_XATTR =
+      Pattern.compile("(user|trusted|SCHILY\\.acl)\\.|security\\.(?!selinux$)");
 
   private ManifestFormat() {}
 
@@ -158,6 +166,9 @@ final class ManifestFormat {
   private static void putXattrs(JsonObject json, Map<String, byte[]> xattrs) {
     JsonArray all = new JsonArray();
     for (var xattr : Changes.only(xattrs.entrySet(), any -> !Lineage.isMark(any.getKey()))) {
+      if (!PORTABLE_XATTR.matcher(xattr.getKey()).lookingAt()) {
+        continue;
+      }
       JsonObject one = new JsonObject();
       putBytes(one, "name", xattr.getKey());
       putBytes(one, "value", new String(xattr.getValue(), ISO_8859_1));
