@@ -43,4 +43,20 @@ public interface Origins {
 
   /** As {@link Region#prepare}: fails as a read would. */
   void prepare(InodeId file, Duration waited);
+
+  /** As {@link #prepare}. The same request finds the holes, as far as the origin shows them. */
+  Holes prepareAndMap(InodeId file, Duration waited);
+
+  /**
+   * For a file that is open, and whose version the origin has no more. As {@link #read}, if only
+   * its ctime has changed or it has grown, and its inode number and its former ends are the same.
+   * The bytes must not be stored.
+   */
+  void readTolerantly(InodeId file, Range range, long address, Duration waited);
+
+  /**
+   * For an open that {@link #prepare} has refused with ESTALE. Returns whether the version has just
+   * replaced another one, and the file has only grown since. {@link #readTolerantly} then reads it.
+   */
+  boolean prepareGrowing(InodeId file);
 }

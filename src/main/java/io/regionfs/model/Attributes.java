@@ -9,6 +9,9 @@ import java.time.Instant;
  */
 public record Attributes(
     Identity identity, Access access, int links, RegionStat stat, Instant atime, Storage storage) {
+  /** Up to this size, a sealed file travels as the payload of one call. */
+  public static final int SMALL_BYTES = 1 << 20;
+
   /**
    * @param device of a device: its major and minor number as Linux packs them in 32 bits
    * @param shownNumber st_ino: the inode's number, or that of the first version of a cache's file
@@ -105,6 +108,11 @@ public record Attributes(
 
   public boolean isSealed() {
     return seal() == Seal.SEALED;
+  }
+
+  /** See {@link #SMALL_BYTES}. */
+  public boolean isSmall() {
+    return size() <= SMALL_BYTES;
   }
 
   /** Whether it is a file of a cache: it is sealed, and has an origin instead of a home. */

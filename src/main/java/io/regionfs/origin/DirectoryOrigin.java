@@ -4,11 +4,13 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
+import io.regionfs.posix.FilesAt;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
 import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.stream.Stream;
 
 /** A mounted directory as an origin. */
 final class DirectoryOrigin implements Origin {
@@ -18,10 +20,13 @@ final class DirectoryOrigin implements Origin {
   private final Environment environment;
   private final OriginIdentity identity;
   private final Samples samples;
+  private final Fingerprints prints;
   private volatile long checkedUntil;
   private volatile Filesystems filesystems = new Filesystems();
 
-  DirectoryOrigin(Environment environment, OriginIdentity identity, Samples samples) {
+  DirectoryOrigin(
+      Environment environment, OriginIdentity identity, Samples samples, Fingerprints prints) {
+    this.prints = prints;
     this.environment = environment;
     this.identity = identity;
     this.samples = samples;
@@ -51,19 +56,72 @@ final class DirectoryOrigin implements Origin {
       check(cache);
     }
     OriginDirectory origin = new OriginDirectory(cache, filesystems);
-    Samples.OfFile earlier = new Samples.OfFile(samples, file.inode(), new NodeId(cache.getHost()));
     try {
-      if (origin.read(file.path(), file.version(), earlier, range, sink)) {
+      if (origin.withFile(
+          file.path(),
+          open ->
+              range.getTolerant()
+                  ? readChanged(changed(origin, open, file), range, sink)
+                  : readSame(cache, open, file, range, sink))) {
+        if (range.getOpens()) { // the opens that have waited for this version are over soon
+          var unused = prints.ownForerunner(origin.absolute(file.path()), file.version());
+        }
         return true;
       }
     } catch (IOException e) {
       if (!OriginDirectory.isGone(e) && !OriginDirectory.is(e, Errno.ESTALE)) {
         check(cache);
-        Errno errno = OriginDirectory.is(e, Errno.EACCES) ? Errno.EACCES : Errno.ENXIO;
+        Errno errno =
+            Stream.of(Errno.EACCES, Errno.EAGAIN)
+                .filter(one -> OriginDirectory.is(e, one))
+                .findAny()
+                .orElse(Errno.ENXIO);
         throw new FsException(errno, origin.shown(file.path()) + ": " + e.getMessage(), e);
       }
     }
     check(cache);
     return false;
+  }
+
+  /** Returns false if the file is not of its version, before or after it was read. */
+  private boolean readSame(
+      CacheRecord cache, int open, Origin.File file, OriginRead range, ReadSink sink)
+      throws IOException {
+    Samples.OfFile earlier = new Samples.OfFile(samples, file.inode(), new NodeId(cache.getHost()));
+    try (RangeRead read = new RangeRead(file.version(), range)) {
+      if (!read.from(open, filesystems, earlier.isKnown(), prints.own(file.inode()) == null)
+          || !read.sample().stream().allMatch(earlier::offer)) {
+        return false;
+      }
+      Fingerprints.Print print = read.print();
+      if (print != null) {
+        var unused = prints.remember(file.inode(), print);
+      }
+      read.passTo(sink);
+      return true;
+    }
+  }
+
+  private static boolean readChanged(ChangedFile file, OriginRead range, ReadSink sink)
+      throws IOException {
+    return (!range.getOpens() || file.hasJustGrown()) && file.read(range, sink);
+  }
+
+  private ChangedFile changed(OriginDirectory origin, int open, Origin.File file)
+      throws IOException {
+    if (origin.isFuse(FilesAt.stat(open, ""))) { // its page cache may have the old ends
+      boolean unused = RangeRead.setDirect(open, true);
+    }
+    return new ChangedFile(open, origin.absolute(file.path()), file, prints);
+  }
+
+  @Override
+  public boolean onChanged(CacheRecord cache, Origin.File file) {
+    OriginDirectory origin = new OriginDirectory(cache, filesystems);
+    try {
+      return origin.withFile(file.path(), open -> changed(origin, open, file).isOutdated());
+    } catch (IOException e) {
+      return true; // the import finds out what has become of the file
+    }
   }
 }

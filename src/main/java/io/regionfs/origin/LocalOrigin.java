@@ -87,8 +87,11 @@ final class LocalOrigin implements AutoCloseable {
   /** ESTALE if the origin has another version, EACCES if the user may not read it, ENXIO. */
   void read(CacheRecord cache, Attributes file, String path, OriginRead range, ReadSink sink) {
     Origin origin = origins.apply(cache);
-    if (!origin.read(cache, new Origin.File(file.inode(), path, Version.of(file)), range, sink)) {
-      takeOverSoon(cache, file.inode(), path);
+    Origin.File wanted = new Origin.File(file.inode(), path, Version.of(file));
+    if (!origin.read(cache, wanted, range, sink)) {
+      if (!range.getTolerant() && file.links() > 0 && origin.onChanged(cache, wanted)) {
+        takeOverSoon(cache, file.inode(), path);
+      }
       throw new FsException(Errno.ESTALE, origin.tree(cache).shown(path) + " has changed");
     }
     loadedBytes.add(range.getOpens() ? 0 : range.getLength());

@@ -29,6 +29,11 @@ public interface Origin {
    */
   boolean read(CacheRecord cache, File file, OriginRead range, ReadSink sink);
 
+  /** A read has returned false. Returns whether the cache is to take over the new version now. */
+  default boolean onChanged(CacheRecord cache, File file) {
+    return true;
+  }
+
   /**
    * @param path as in {@link OriginTree}
    */

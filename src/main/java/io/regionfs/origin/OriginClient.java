@@ -4,6 +4,8 @@ import static java.util.Collections.max;
 import static java.util.concurrent.CompletableFuture.supplyAsync;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.regionfs.data.Holes;
 import io.regionfs.data.Origins;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
@@ -16,6 +18,7 @@ import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginCall;
+import io.regionfs.proto.OriginFingerprint;
 import io.regionfs.proto.OriginRead;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
@@ -118,6 +121,27 @@ public final class OriginClient implements Origins, AutoCloseable {
   public void connect(NodeId self, OriginService service) {
     own = new Own(self, service);
     service.samples().askBy(this::offerSampleAt);
+    service.prints().askBy(this::findPrint);
+  }
+
+  private Fingerprints.@Nullable Print findPrint(InodeId file, boolean forerunner) {
+    OriginCall.Builder call =
+        OriginCall.newBuilder().setInode(file.value()).setFingerprint(forerunner);
+    for (ClusterNode host : metadata.recentNodes()) {
+      Reply reply =
+          host.isLender() && serviceOf(host.id()) == null
+              ? ask(host, NO_CACHE, call, QUESTION)
+              : NO_ANSWER;
+      try {
+        if (reply.getErrno() == 0) {
+          OriginFingerprint found = OriginFingerprint.parseFrom(reply.getValue());
+          return new Fingerprints.Print(found.getInodeNumber(), found.getSize(), found.getSample());
+        }
+      } catch (InvalidProtocolBufferException e) {
+        throw new FsException(Errno.EPROTO, host.name() + " has sent a damaged fingerprint", e);
+      }
+    }
+    return null;
   }
 
   private boolean offerSampleAt(NodeId host, InodeId file, long sample) {
@@ -155,13 +179,23 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   @Override
   public void read(InodeId file, Range range, long address, Duration waited) {
+    read(file, range, address, waited, false);
+  }
+
+  @Override
+  public void readTolerantly(InodeId file, Range range, long address, Duration waited) {
+    read(file, range, address, waited, true);
+  }
+
+  private void read(InodeId file, Range range, long address, Duration waited, boolean tolerant) {
     Duration limit = leftAfter(waited);
     for (int done = 0; done < range.length(); ) {
       OriginRead.Builder rest =
           OriginRead.newBuilder()
               .setOffset(range.offset() + done)
               .setLength(range.length() - done)
-              .setUntil(range.until());
+              .setUntil(range.until())
+              .setTolerant(tolerant);
       try (Destination destination = new Destination(address + done)) {
         done += readSome(file, rest.setCached(program).build(), destination, limit);
       }
@@ -176,11 +210,36 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   @Override
   public void prepare(InodeId file, Duration waited) {
-    OriginRead first =
-        OriginRead.newBuilder().setLength(1).setOpens(true).setCached(program).build();
-    long scratch = Memory.allocate(1);
+    var unused = prepare(file, OriginRead.newBuilder(), waited);
+  }
+
+  @Override
+  public Holes prepareAndMap(InodeId file, Duration waited) {
+    return prepare(file, OriginRead.newBuilder().setMostHoles(HoleMaps.MOST_HOLES), waited);
+  }
+
+  @Override
+  public boolean prepareGrowing(InodeId file) {
+    try {
+      if (isBucket(cacheOf(file))) {
+        return false;
+      }
+      var unused = prepare(file, OriginRead.newBuilder().setTolerant(true), Duration.ZERO);
+      return true;
+    } catch (FsException e) {
+      if (e.errno() != Errno.ESTALE) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  private Holes prepare(InodeId file, OriginRead.Builder how, Duration waited) {
+    OriginRead first = how.setLength(1).setOpens(true).setCached(program).build();
+    long scratch = Memory.allocate(HoleMaps.answerBytes(first));
     try (Destination destination = new Destination(scratch)) {
-      int unused = readSome(file, first, destination, leftAfter(waited));
+      int bytes = readSome(file, first, destination, leftAfter(waited));
+      return HoleMaps.read(scratch + 1, bytes - 1);
     } finally {
       Memory.free(scratch);
     }
@@ -233,7 +292,7 @@ public final class OriginClient implements Origins, AutoCloseable {
           ask(host, top, OriginCall.newBuilder().setInode(file.value()).setRead(part), deadline);
       if (reply.getErrno() == 0) {
         ByteString bytes = reply.getValue();
-        if (bytes.isEmpty() || bytes.size() > part.getLength()) {
+        if (bytes.isEmpty() || bytes.size() > HoleMaps.answerBytes(part)) {
           throw new FsException(Errno.EPROTO, bytes.size() + " bytes for " + part.getLength());
         }
         destination.accept(bytes.toByteArray());

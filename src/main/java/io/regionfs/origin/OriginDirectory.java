@@ -1,6 +1,5 @@
 package io.regionfs.origin;
 
-import io.regionfs.data.ReadSink;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;
@@ -12,7 +11,6 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import io.regionfs.proto.CacheRecord;
-import io.regionfs.proto.OriginRead;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -53,7 +51,7 @@ final class OriginDirectory implements OriginTree {
   }
 
   @FunctionalInterface
-  private interface DescriptorUse<T> {
+  interface DescriptorUse<T> {
     T with(int descriptor) throws IOException;
   }
 
@@ -158,35 +156,50 @@ final class OriginDirectory implements OriginTree {
     return new Found(stat, rights, "", refused || mode != shown);
   }
 
+  boolean isFuse(FileStat file) throws IOException {
+    return filesystems.isFuse(file);
+  }
+
   /**
-   * Passes a range of a file to the sink. Returns false instead if the file is not of this version,
-   * before or after it was read.
+   * Uses a file that is open for reading. It may be of any type. If the origin must first fetch a
+   * regular file, or break a lease, the use is repeated with a descriptor that waits.
    */
-  boolean read(
-      String path, Version version, Samples.OfFile samples, OriginRead range, ReadSink sink)
-      throws IOException {
-    try (RangeRead read = new RangeRead(version, range.getOffset(), range.getLength())) {
-      boolean sampled = samples.isKnown();
-      DescriptorUse<Boolean> reading = file -> read.from(file, filesystems, sampled);
-      boolean same =
-          in(parentOf(path), directory -> use(open(directory, nameOf(path)), reading))
-              && read.sample().stream().allMatch(samples::offer);
-      if (same) {
-        sink.accept(read.bytes(), range.getLength());
-      }
-      return same;
-    }
+  <T> T withFile(String path, DescriptorUse<T> use) throws IOException {
+    return in(
+        parentOf(path),
+        directory -> {
+          try {
+            return use(open(directory, nameOf(path)), use);
+          } catch (SystemCallException e) {
+            if (!is(e, Errno.EAGAIN)) {
+              throw e;
+            }
+            int name =
+                FilesAt.open(directory, nameOf(path), FilesAt.O_PATH | FilesAt.O_NOFOLLOW, 0);
+            return use(use(name, OriginDirectory::reopenToWait), use);
+          }
+        });
+  }
+
+  /** The name may have become a FIFO meanwhile, so only the inode that was examined is opened. */
+  private static int reopenToWait(int name) throws IOException {
+    int flags = FilesAt.stat(name, "").isFile() ? O_NOCTTY : O_NOCTTY | LibC.O_NONBLOCK;
+    return open(FilesAt.AT_FDCWD, "/proc/self/fd/" + name, flags);
+  }
+
+  private static int open(int directory, String name) throws SystemCallException {
+    return open(directory, name, TO_READ);
   }
 
   /** Only the owner and root may leave the access time as it is. */
-  private static int open(int directory, String name) throws SystemCallException {
+  private static int open(int directory, String name, int flags) throws SystemCallException {
     try {
-      return FilesAt.open(directory, name, TO_READ | LibC.O_NOATIME, 0);
+      return FilesAt.open(directory, name, flags | LibC.O_NOATIME, 0);
     } catch (SystemCallException e) {
       if (!is(e, Errno.EPERM)) {
         throw e;
       }
-      return FilesAt.open(directory, name, TO_READ, 0);
+      return FilesAt.open(directory, name, flags, 0);
     }
   }
 

@@ -17,6 +17,7 @@ import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheLimit;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginCall;
+import io.regionfs.proto.OriginFingerprint;
 import io.regionfs.proto.OriginMount;
 import io.regionfs.proto.OriginRead;
 import io.regionfs.proto.OriginRecord;
@@ -61,9 +62,10 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   private final MetadataClient changes;
   private final OriginIdentity identity;
   private final Function<InodeId, CacheCounts> counts;
-  private final BiFunction<Attributes, OriginRead, ByteString> replicas;
+  private final BiFunction<Attributes, OriginRead, ByteString> copies;
   private final Buckets buckets;
   private final Samples samples = new Samples();
+  private final Fingerprints prints;
   private final Map<InodeId, LocalOrigin> origins = new ConcurrentHashMap<>();
 
   /** These threads wait for the metadata service, but never for an origin. */
@@ -87,7 +89,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
    * @param changes speaks for no node, so that this node's kernel is recalled like any other
    * @param nodeKey random, and the same after a restart
    * @param counts the use of a cache at this node
-   * @param replicas reads through the cached replicas of the cluster
+   * @param copies reads through the cached copies of the cluster
    */
   public OriginService(
       Environment environment,
@@ -96,13 +98,14 @@ public final class OriginService implements RpcHandler, AutoCloseable {
       MetadataClient changes,
       long nodeKey,
       Function<InodeId, CacheCounts> counts,
-      BiFunction<Attributes, OriginRead, ByteString> replicas,
+      BiFunction<Attributes, OriginRead, ByteString> copies,
       Buckets buckets) {
     this.buckets = buckets;
+    this.prints = new Fingerprints(environment);
     this.environment = environment;
     this.lookups = new Workers(environment, "origin-call", LOOKUP_THREADS);
     this.forPrograms = new Workers(environment, "origin-program", Integer.MAX_VALUE);
-    this.replicas = replicas;
+    this.copies = copies;
     this.self = self;
     this.cached = cached;
     this.changes = changes;
@@ -177,6 +180,10 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     return CacheLimit.newBuilder().setUid(rights.uid()).setGid(rights.gid()).setMode(mode).build();
   }
 
+  Fingerprints prints() {
+    return prints;
+  }
+
   Samples samples() {
     return samples;
   }
@@ -218,6 +225,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
               samples.offer(inode, call.getSample())
                   ? Reply.getDefaultInstance()
                   : Refusal.of(Errno.ESTALE, "another version was read first"));
+      case FINGERPRINT -> CompletableFuture.completedFuture(printOf(inode, call.getFingerprint()));
       case LOGIN -> {
         buckets.onLogin(call.getLogin());
         yield CompletableFuture.completedFuture(Reply.getDefaultInstance());
@@ -226,11 +234,30 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     };
   }
 
+  private Reply printOf(InodeId inode, boolean forerunner) {
+    Fingerprints.Print print = prints.own(inode);
+    if (forerunner) {
+      OriginRecord place = CacheTree.placeOf(cached, inode);
+      CacheRecord cache = new CacheTree(cached, new InodeId(place.getCache())).record();
+      String path = new OriginDirectory(cache).absolute(CacheTree.text(place.getPath()));
+      print = prints.ownForerunner(path, Version.of(cached.attributes(inode)));
+    }
+    if (print == null) {
+      return Refusal.of(Errno.ENODATA, "this host has not read the file");
+    }
+    OriginFingerprint.Builder found =
+        OriginFingerprint.newBuilder()
+            .setInodeNumber(print.inodeNumber())
+            .setSize(print.size())
+            .setSample(print.sample());
+    return Reply.newBuilder().setValue(found.build().toByteString()).build();
+  }
+
   private CompletableFuture<Reply> readToReply(InodeId inode, OriginRead range) {
     Attributes file = fileWith(inode, range);
     if (range.getCached()) {
       return CompletableFuture.supplyAsync(
-          () -> Reply.newBuilder().setValue(replicas.apply(file, range)).build(), forPrograms);
+          () -> Reply.newBuilder().setValue(copies.apply(file, range)).build(), forPrograms);
     }
     // Thousands of calls may wait for an origin, so none takes heap before its bytes have come.
     Reply.Builder reply = Reply.newBuilder();
@@ -299,7 +326,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     return origins.computeIfAbsent(
         top,
         key -> {
-          Origin directory = new DirectoryOrigin(environment, identity, samples);
+          Origin directory = new DirectoryOrigin(environment, identity, samples, prints);
           return new LocalOrigin(
               environment,
               new CacheTree(changes, top),

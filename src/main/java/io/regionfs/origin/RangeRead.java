@@ -1,12 +1,16 @@
 package io.regionfs.origin;
 
+import io.regionfs.data.ReadSink;
+import io.regionfs.model.Attributes;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.proto.OriginRead;
 import java.io.IOException;
 import java.util.OptionalLong;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /** One read of a range from an open file of an origin. Any call may block for ever. */
 final class RangeRead implements AutoCloseable {
@@ -21,19 +25,28 @@ final class RangeRead implements AutoCloseable {
   private final int length;
   private final long memory;
   private final long buffer;
+  private final int mostHoles;
+  private int holeBytes;
   private OptionalLong sample = OptionalLong.empty();
+  private Fingerprints.@Nullable Print print;
 
-  RangeRead(Version version, long offset, int length) {
+  RangeRead(Version version, OriginRead range) {
     this.version = version;
-    this.offset = offset;
-    this.length = length;
-    this.memory = Memory.allocate(length + 2L * BLOCK_BYTES);
+    this.offset = range.getOffset();
+    this.length = range.getLength();
+    this.mostHoles = HoleMaps.mostHoles(range);
+    this.memory = Memory.allocate(HoleMaps.answerBytes(range) + 2L * BLOCK_BYTES);
     this.buffer = wholeBlocks(memory);
   }
 
-  /** The address of the bytes that were read. */
-  long bytes() {
-    return buffer;
+  /** Passes on the bytes that were read, and the holes if they were asked for. */
+  void passTo(ReadSink sink) {
+    sink.accept(buffer, length + holeBytes);
+  }
+
+  /** Null if none was wanted, or if it would have cost a small file further requests. */
+  Fingerprints.@Nullable Print print() {
+    return print;
   }
 
   /** See {@link Samples}. Empty if the file's attributes can be trusted. */
@@ -45,25 +58,52 @@ final class RangeRead implements AutoCloseable {
    * Returns false if the file is not of the version, before or after it was read.
    *
    * @param sampled whether the caller has an earlier sample of the file
+   * @param prints whether the caller wants a fingerprint
    */
-  boolean from(int file, Filesystems filesystems, boolean sampled) throws IOException {
+  boolean from(int file, Filesystems filesystems, boolean sampled, boolean prints)
+      throws IOException {
     FileStat before = FilesAt.stat(file, "");
-    // Cached attributes of a network filesystem may be older than the version.
-    if (!version.isOf(before) && !version.isOf(FilesAt.stat(file, "", true))) {
+    if (!version.isOf(before)) { // cached attributes of a network filesystem may be older
+      before = FilesAt.stat(file, "", true);
+    }
+    if (!version.isOf(before)) {
       return false;
     }
-    if (filesystems.isFuse(before)) {
-      return readWithSample(file, sampled) && version.isOf(FilesAt.stat(file, "", true));
+    boolean fuse = filesystems.isFuse(before);
+    OptionalLong ends = OptionalLong.empty();
+    long done = length;
+    if (fuse) {
+      if (!readWithSample(file, sampled)) {
+        return false;
+      }
+      ends = sample;
+    } else {
+      if (prints && version.size() > Attributes.SMALL_BYTES) {
+        ends = sampleAt(file, version.size(), false);
+      }
+      done = readDirectlyIfPiece(file);
+      done += read(file, buffer + done, offset + done, length - done);
+      if (prints && ends.isEmpty() && done == version.size()) {
+        ends = OptionalLong.of(sampleOfBuffer());
+      }
     }
-    long done = readDirectlyIfPiece(file);
-    done += read(file, buffer + done, offset + done, length - done);
+    holeBytes = HoleMaps.write(file, before, mostHoles, buffer + length);
     if (!version.isOf(FilesAt.stat(file, "", true))) {
       return false;
     }
     if (done < length) {
       throw new IOException("it has fewer bytes than its size says");
     }
+    if (prints && ends.isPresent()) {
+      print = new Fingerprints.Print(before.inode(), version.size(), ends.getAsLong());
+    }
     return true;
+  }
+
+  /** For a buffer with the whole file. */
+  private long sampleOfBuffer() {
+    int end = Math.min(length, SAMPLE_BYTES);
+    return checksum(buffer, buffer + length - end, end);
   }
 
   /** Returns false if the file does not end at its size, or its sample changes meanwhile. */
@@ -72,11 +112,11 @@ final class RangeRead implements AutoCloseable {
     if (length == version.size()) {
       return readWhole(file);
     }
-    OptionalLong before = sampled ? OptionalLong.empty() : takeSample(file);
+    OptionalLong before = sampled ? OptionalLong.empty() : sampleAt(file, version.size(), true);
     if (!(sampled || before.isPresent()) || read(file, buffer, offset, length) < length) {
       return false;
     }
-    sample = takeSample(file);
+    sample = sampleAt(file, version.size(), true);
     return sample.isPresent() && (sampled || sample.equals(before));
   }
 
@@ -85,9 +125,8 @@ final class RangeRead implements AutoCloseable {
    */
   private boolean readWhole(int file) throws IOException {
     int end = Math.min(length, SAMPLE_BYTES);
-    long tail = buffer + length - end;
     boolean whole = read(file, buffer, 0, length + 1) == length;
-    sample = OptionalLong.of(checksum(buffer, tail, end));
+    sample = OptionalLong.of(sampleOfBuffer());
     // After whole blocks, the kernel may not have asked for the further byte.
     return whole && (length % BLOCK_BYTES != 0 || endsWith(file, Math.min(end, length - 1)));
   }
@@ -99,14 +138,18 @@ final class RangeRead implements AutoCloseable {
     return read(file, tail, length - bytes, bytes + 1) == bytes && checksum(tail, bytes) == before;
   }
 
-  /** Empty if the file does not end at its size. */
-  private OptionalLong takeSample(int file) throws IOException {
-    int end = (int) Math.min(version.size(), SAMPLE_BYTES);
+  /**
+   * The sample of a file as if it had this size. Empty if it is shorter.
+   *
+   * @param exact whether it must not be longer either
+   */
+  static OptionalLong sampleAt(int file, long size, boolean exact) throws IOException {
+    int end = (int) Math.min(size, SAMPLE_BYTES);
     long head = Memory.allocate(2L * end + 1);
     try {
       boolean fits =
           read(file, head, 0, end) == end
-              && read(file, head + end, version.size() - end, end + 1) == end;
+              && read(file, head + end, size - end, exact ? end + 1 : end) == end;
       return fits ? OptionalLong.of(checksum(head, head + end, end)) : OptionalLong.empty();
     } finally {
       Memory.free(head);
@@ -124,7 +167,7 @@ final class RangeRead implements AutoCloseable {
   }
 
   /** Returns fewer bytes only at the file's end. */
-  private static long read(int file, long address, long from, long wanted) throws IOException {
+  static long read(int file, long address, long from, long wanted) throws IOException {
     long done = 0;
     for (long got = 1; got > 0 && done < wanted; done += got) {
       got = LibC.INSTANCE.pread(file, address + done, wanted - done, from + done);
@@ -153,7 +196,7 @@ final class RangeRead implements AutoCloseable {
     return Math.max(0, got);
   }
 
-  private static boolean setDirect(int file, boolean direct) {
+  static boolean setDirect(int file, boolean direct) {
     int flags = LibC.INSTANCE.fcntl(file, LibC.F_GETFL, 0);
     int wanted = direct ? flags | LibC.O_DIRECT : flags & ~LibC.O_DIRECT;
     return flags >= 0 && LibC.INSTANCE.fcntl(file, LibC.F_SETFL, wanted) >= 0;

@@ -2,6 +2,7 @@ package io.regionfs.origin;
 
 import io.regionfs.posix.ActingUser;
 import io.regionfs.proto.CacheRecord;
+import io.regionfs.threads.Environment;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -17,7 +18,9 @@ class DirectoryOriginTest extends OriginContract {
         CacheRecord.newBuilder().setOrigin(directory.toRealPath().toString());
     record.getReaderBuilder().setUid(ActingUser.own().uid()).setGid(ActingUser.own().gid());
     cache = record.setMount(identity.of(record.build())).build();
-    origin = new DirectoryOrigin(SystemEnvironment.ofProcess(), identity, new Samples());
+    Environment environment = SystemEnvironment.ofProcess();
+    origin =
+        new DirectoryOrigin(environment, identity, new Samples(), new Fingerprints(environment));
   }
 
   @Override

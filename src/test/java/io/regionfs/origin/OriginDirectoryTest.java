@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.NodeId;
 import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.Memory;
@@ -144,16 +142,42 @@ class OriginDirectoryTest {
         .isEqualTo(ByteString.copyFrom(content, OriginService.MOST_BYTES, 4099));
   }
 
+  @Test
+  void aFileThatIsNotAvailableAtOnceIsWaitedFor() throws Exception {
+    Path file = Files.writeString(here.resolve("a"), "leased");
+    Version version = version(file);
+    String holdLease =
+        """
+        import fcntl, os, signal, sys
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])
+        fcntl.fcntl(os.open(sys.argv[1], os.O_RDONLY), fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        print(flush=True)
+        signal.sigtimedwait([signal.SIGIO], 60)
+        """;
+    Process holder = new ProcessBuilder("python3", "-c", holdLease, file.toString()).start();
+    try {
+      assumeThat(holder.getInputStream().read())
+          .as("the temporary directory has no leases")
+          .isPositive();
+      assertThat(read(new OriginDirectory(own(here)), "a", version, 0, 6))
+          .isEqualTo(ByteString.copyFromUtf8("leased"));
+    } finally {
+      holder.destroyForcibly().waitFor();
+    }
+  }
+
   /** Null if the file has another version. */
   private static @Nullable ByteString read(
       OriginDirectory origin, String path, Version version, long offset, int length)
       throws IOException {
     byte[] bytes = new byte[length];
     OriginRead range = OriginRead.newBuilder().setOffset(offset).setLength(length).build();
-    Samples.OfFile samples = new Samples.OfFile(new Samples(), InodeId.ROOT, NodeId.NONE);
-    return origin.read(
-            path, version, samples, range, (from, count) -> Memory.get(from, bytes, 0, count))
-        ? ByteString.copyFrom(bytes)
-        : null;
+    try (RangeRead read = new RangeRead(version, range)) {
+      if (!origin.withFile(path, file -> read.from(file, new Filesystems(), false, true))) {
+        return null;
+      }
+      read.passTo((from, count) -> Memory.get(from, bytes, 0, count));
+      return ByteString.copyFrom(bytes);
+    }
   }
 }

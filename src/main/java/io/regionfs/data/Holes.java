@@ -1,0 +1,41 @@
+package io.regionfs.data;
+
+import java.util.Arrays;
+
+/** The pieces of a file that its origin has no data for. They read as zeros. */
+public final class Holes {
+  public static final Holes NONE = new Holes(new long[0]);
+
+  /** Holes begin and end at multiples of this, or at the file's end. */
+  public static final int UNIT_BYTES = 2 << 20;
+
+  /** The first offset of each hole and the one behind it, ascending. */
+  private final long[] bounds;
+
+  public Holes(long[] bounds) {
+    this.bounds = bounds.clone();
+  }
+
+  public boolean isEmpty() {
+    return bounds.length == 0;
+  }
+
+  public boolean contains(long offset) {
+    return nextData(offset) != offset;
+  }
+
+  /** The offset itself, or else the end of the hole that it is in. */
+  public long nextData(long offset) {
+    int found = Arrays.binarySearch(bounds, offset);
+    int passed = found >= 0 ? found + 1 : -found - 1;
+    return passed % 2 == 1 ? bounds[passed] : offset;
+  }
+
+  public long bytes() {
+    long sum = 0;
+    for (int i = 0; i < bounds.length; i += 2) {
+      sum += bounds[i + 1] - bounds[i];
+    }
+    return sum;
+  }
+}

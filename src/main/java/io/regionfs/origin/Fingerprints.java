@@ -1,0 +1,126 @@
+package io.regionfs.origin;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.InodeId;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Remembers what files looked like at their origins, so that an open file can go on after a change
+ * that has left its bytes alone. A <i>fingerprint</i> is the inode number and a {@linkplain Samples
+ * sample} at some size. Each host knows those of the files that it has read there, and asks the
+ * others only after a change. Safe for use by many threads.
+ *
+ * <p>A file that grows all the time has changed again before its new version is first read. So the
+ * host that notices a change takes a fingerprint before the new version is made. For a moment, this
+ * <i>forerunner</i> vouches for the new version.
+ */
+final class Fingerprints {
+  /** Of small files, and of large ones, which a data set of small files must not displace. */
+  private static final int MOST_REMEMBERED = 16_384;
+
+  /** Longer than an open waits for the new version. */
+  private static final long UNUSED_NANOS = Duration.ofSeconds(15).toNanos();
+
+  /** For the other opens that have waited for the same version. */
+  private static final long USED_NANOS = Duration.ofSeconds(1).toNanos();
+
+  private final Environment environment;
+
+  @GuardedBy("this")
+  private final Map<InodeId, Print> ofSmall = new LinkedHashMap<>(16, 0.75f, true);
+
+  @GuardedBy("this")
+  private final Map<InodeId, Print> ofLarge = new LinkedHashMap<>(16, 0.75f, true);
+
+  /** By the paths of the files on this host, the oldest first. */
+  @GuardedBy("this")
+  private final Map<String, Forerunner> forerunners = new LinkedHashMap<>();
+
+  private volatile Question others = (file, forerunner) -> null;
+
+  record Print(long inodeNumber, long size, long sample) {}
+
+  private record Forerunner(Print print, long ctime, long untilNanos) {}
+
+  /** Asks the other hosts for {@link #own} or {@link #ownForerunner}. Null if none has one. */
+  @FunctionalInterface
+  interface Question {
+    @Nullable Print ask(InodeId file, boolean forerunner);
+  }
+
+  Fingerprints(Environment environment) {
+    this.environment = environment;
+  }
+
+  void askBy(Question question) {
+    others = question;
+  }
+
+  /** The file has had its version with this fingerprint. The first one counts. */
+  synchronized Print remember(InodeId file, Print print) {
+    Map<InodeId, Print> all = print.size <= Attributes.SMALL_BYTES ? ofSmall : ofLarge;
+    Print first = all.computeIfAbsent(file, key -> print);
+    limit(all);
+    return first;
+  }
+
+  synchronized @Nullable Print own(InodeId file) {
+    Print large = ofLarge.get(file);
+    return large != null ? large : ofSmall.get(file);
+  }
+
+  /** May wait for other hosts. */
+  @Nullable Print find(InodeId file) {
+    Print known = own(file);
+    if (known != null) {
+      return known;
+    }
+    Print told = others.ask(file, false);
+    return told == null ? null : remember(file, told);
+  }
+
+  /**
+   * A read has found another version than this one. A new version that is under way keeps its own.
+   */
+  synchronized void onChanged(String path, Version old, Print now, long ctime) {
+    long nanos = environment.nanos();
+    forerunners.values().removeIf(one -> one.untilNanos - nanos < 0);
+    Forerunner known = forerunners.get(path);
+    if (known == null || known.ctime <= old.ctime()) {
+      forerunners.put(path, new Forerunner(now, ctime, nanos + UNUSED_NANOS));
+      limit(forerunners);
+    }
+  }
+
+  /** Null unless it was taken shortly before this version was made. It then ends soon. */
+  synchronized @Nullable Print ownForerunner(String path, Version version) {
+    Forerunner known = forerunners.get(path);
+    long nanos = environment.nanos();
+    if (known == null
+        || known.untilNanos - nanos < 0
+        || known.ctime > version.ctime()
+        || known.print.size > version.size()) {
+      return null;
+    }
+    long left = Math.min(known.untilNanos - nanos, USED_NANOS);
+    forerunners.put(path, new Forerunner(known.print, known.ctime, nanos + left));
+    return known.print;
+  }
+
+  /** May wait for other hosts. */
+  @Nullable Print findForerunner(String path, Origin.File file) {
+    Print known = ownForerunner(path, file.version());
+    return known != null ? known : others.ask(file.inode(), true);
+  }
+
+  private static void limit(Map<?, ?> oldestFirst) {
+    if (oldestFirst.size() > MOST_REMEMBERED) {
+      oldestFirst.remove(oldestFirst.keySet().iterator().next());
+    }
+  }
+}
