@@ -128,7 +128,7 @@ def samples() -> None:
 
     part, most = ("samples", 2.0) if Path(path("samples.done")).read_text().strip() == "c1" else ("samples_c2", 1.5)
     sides = {"regionfs": "", "c": "c_"} | ({"against": "against_"} if there("samples.cache.against.1") else {})
-    for row in ("cache", "again", "sealed"):
+    for row in (name + kind for kind in ("", "_323k") for name in ("cache", "again", "sealed")):
         figures[f"{part}_{row}"] = {
             "ratio": cost(row, "regionfs", "us") / cost(row, "c", "us"), "at_most": most,
             **{prefix + key: cost(row, side, key) for key in ("us", "processor_us") for side, prefix in sides.items()}}

@@ -110,6 +110,7 @@ SAMPLES = {
     "cache": "a cached sample, of which every second is remote, time vs. a minimal filesystem in C",
     "again": "a cached sample that is read again, time vs. that filesystem",
     "sealed": "another host's sealed sample, time vs. that filesystem"}
+SAMPLES |= {f"{row}_323k": label.replace("sample", "sample of 323 KB") for row, label in SAMPLES.items()}
 
 SECTIONS = (
     Section("peers", "Large transfers", {f"far_{kind}_1m": f"sequential remote {kind}s, MB/s" for kind in ("read", "write")}),
@@ -152,7 +153,8 @@ SECTIONS = (
       for case in TRAINING_CASES),
     Section("uses", "Checkpoints", {
         "uses_checkpoint_write_user_6.8_beside_c": "a user writes a checkpoint, rate vs. a minimal filesystem in C"}),
-    Section("samples", "Samples of 110 KB, as a user of Linux 6.8", {f"samples_{row}": label for row, label in SAMPLES.items()}),
+    Section("samples", "Samples of 110 KB and 323 KB, as a user of Linux 6.8", {
+        f"samples_{row}": label for row, label in SAMPLES.items()}),
     Section("samples_c2", "The same with C2", {f"samples_c2_{row}": f"with C2: {label}" for row, label in SAMPLES.items()}),
     Section("sealed", "Sealed files", {
         "sealed_8_hosts": "8 hosts read one sealed file over 400 Mbit/s, time vs. one host",
