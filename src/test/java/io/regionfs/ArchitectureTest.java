@@ -10,8 +10,12 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -104,6 +108,7 @@ class ArchitectureTest {
                   "admin",
                   "client",
                   "fuse",
+                  "cache",
                   "replication",
                   "restart",
                   "store",
@@ -189,6 +194,35 @@ class ArchitectureTest {
   }
 
   @Test
+  void theCacheHasNoCycleOfMoreThanThreeClasses() {
+    Map<String, Set<String>> uses = new TreeMap<>();
+    for (JavaClass user : CLASSES.that(JavaClass.Predicates.resideInAPackage(BASE + "cache.."))) {
+      Set<String> used = uses.computeIfAbsent(fileOf(user), key -> new TreeSet<>());
+      user.getDirectDependenciesFromSelf().forEach(one -> used.add(fileOf(one.getTargetClass())));
+    }
+    assertThat(uses).containsKey(BASE + "cache.Upstream");
+    for (String start : uses.keySet()) {
+      assertThat(reachedFrom(start, uses))
+          .filteredOn(other -> reachedFrom(other, uses).contains(start))
+          .as("the classes in one cycle with %s", start)
+          .hasSizeLessThanOrEqualTo(3);
+    }
+  }
+
+  /** A nested class counts as the class around it. */
+  private static String fileOf(JavaClass nested) {
+    return nested.getName().replaceFirst("\\$.*", "");
+  }
+
+  private static Set<String> reachedFrom(String start, Map<String, Set<String>> uses) {
+    Set<String> reached = new TreeSet<>(Set.of(start));
+    for (Deque<String> next = new ArrayDeque<>(reached); !next.isEmpty(); ) {
+      uses.getOrDefault(next.remove(), Set.of()).stream().filter(reached::add).forEach(next::add);
+    }
+    return reached;
+  }
+
+  @Test
   void foreignLibrariesHaveOneHome() {
     onlyIn(
         "the C library's binding",
@@ -264,7 +298,7 @@ class ArchitectureTest {
                     c ->
                         c.getPackageName()
                             .matches(
-                                "io.regionfs.(replication|metaserver(?!.raft).*|cache|origin|meta|fs(.pages)?|delegation|data|placement|store.*|dataserver)"))
+                                "io.regionfs.(replication|metaserver(?!.raft).*|cache.*|origin|meta|fs(.pages)?|delegation|data|placement|store.*|dataserver)"))
                 .flatMap(c -> c.getAccessesFromSelf().stream())
                 .filter(access -> direct.matcher(access.getTarget().getFullName()).matches()))
         .isEmpty();

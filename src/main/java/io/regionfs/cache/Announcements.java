@@ -1,11 +1,11 @@
 package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.CachedList;
-import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -17,7 +17,7 @@ import java.util.Set;
 import java.util.function.BiFunction;
 
 /**
- * Tells the trackers which replicas this host has. Within a <i>session</i> with a tracker, it sends
+ * Tells the trackers which copies this host has. Within a <i>session</i> with a tracker, it sends
  * only the changes. A session ends when a call fails, when the tracker starts again, or when the
  * hosts change. For one thread at a time.
  */
@@ -31,16 +31,16 @@ final class Announcements {
     this.peers = peers;
   }
 
-  /** Files may have other trackers now. The caller announces all replicas. */
+  /** Files may have other trackers now. The caller announces all copies. */
   void endSessions() {
     sessions.clear();
   }
 
   /**
-   * Calls each tracker of these or earlier replicas. Returns those that have to hear of all their
-   * replicas again.
+   * Calls each tracker of these or earlier copies. Returns those that have to hear of all their
+   * copies again.
    */
-  Set<NodeId> renewSessions(Collection<CachedReplica> begun) {
+  Set<NodeId> renewSessions(Collection<CachedCopy> begun) {
     peers.byTracker(begun, peers.living()).keySet().forEach(this::sessionWith);
     Set<NodeId> unaware = new HashSet<>();
     for (NodeId tracker : List.copyOf(sessions.keySet())) {
@@ -56,19 +56,19 @@ final class Announcements {
     return unaware;
   }
 
-  void announce(Collection<CachedReplica> replicas) {
-    send(replicas, CachedList.Builder::addAllReplicas);
+  void announce(Collection<CachedCopy> copies) {
+    send(copies, CachedList.Builder::addAllReplicas);
   }
 
-  void withdraw(Collection<CachedReplica> evicted) {
+  void withdraw(Collection<CachedCopy> evicted) {
     send(evicted, CachedList.Builder::addAllEvicted);
   }
 
   private void send(
-      Collection<CachedReplica> replicas,
+      Collection<CachedCopy> copies,
       BiFunction<CachedList.Builder, List<CachedAt>, CachedList.Builder> add) {
     peers
-        .byTracker(replicas, peers.living())
+        .byTracker(copies, peers.living())
         .forEach(
             (tracker, all) -> {
               List<Boolean> continued = new ArrayList<>();

@@ -1,5 +1,7 @@
 package io.regionfs.cache;
 
+import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -9,27 +11,45 @@ import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.CacheOutcome;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
+import io.regionfs.proto.FileBytesList;
+import io.regionfs.proto.ReadFiles;
 import io.regionfs.proto.WantRange;
-import io.regionfs.store.CachedReplica;
-import io.regionfs.store.CachedReplicas;
+import io.regionfs.rpc.RpcResponder;
+import io.regionfs.store.LentRegion;
+import io.regionfs.store.SmallFileReplies;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
-/** Answers what other hosts and commands ask about cached replicas. */
+/** Answers what other hosts and commands ask about cached copies. */
 public final class CacheCalls {
-  /** Well within the deadline of a call. */
-  private static final Duration LONGEST_WAIT = Duration.ofSeconds(1);
 
-  private final SealedFiles files;
-  private final CachedReplicas cached;
-  private final ReplicaAudit audit;
+  private final FetchContext context;
+  private final CachedCopies cached;
+  private final CopyAudit audit;
   private final Prefetches prefetches;
+  private final Fetches fetches;
+  private final PieceAdmission admission;
+  private final KeeperCalls keeper;
 
-  CacheCalls(SealedFiles files, CachedReplicas cached, ReplicaAudit audit, Prefetches prefetches) {
-    this.files = files;
-    this.cached = cached;
+  /** As {@link FileBytesList#getCacheEpoch}. It begins beyond those of earlier processes. */
+  private final AtomicLong epoch;
+
+  CacheCalls(
+      FetchContext context,
+      Fetches fetches,
+      PieceAdmission admission,
+      CopyAudit audit,
+      Prefetches prefetches) {
+    this.context = context;
+    this.cached = context.cached();
+    this.fetches = fetches;
+    this.admission = admission;
+    this.keeper = new KeeperCalls(context, fetches, admission);
+    this.epoch = new AtomicLong(context.environment().timeOfDay().toEpochMilli() << 20);
+    cached.whenEvicted(copy -> epoch.incrementAndGet());
     this.audit = audit;
     this.prefetches = prefetches;
   }
@@ -60,13 +80,21 @@ public final class CacheCalls {
       }
       case LOAD -> {
         return CompletableFuture.supplyAsync(
-            () -> reply.addAllHolders(files.origins().load(call.getLoad())).build(),
-            files.demanded());
+            () -> reply.addAllHolders(keeper.load(call.getLoad())).build(),
+            context.pool().demanded());
+      }
+      case CENSUS -> {
+        return context
+            .environment()
+            .completeAfter(
+                audit.announceAll().thenApply(done -> reply.build()),
+                RangeWaits.LONGEST_WAIT,
+                reply.build());
       }
       case JOIN -> reply.addAllHolders(join(call.getJoin()));
       case WATCH -> audit.departures().watchedBy(new NodeId(call.getWatch()));
       case LEAVE -> audit.departures().left(new NodeId(call.getLeave()));
-      case ANNOUNCE -> reply.setSameSession(files.peers().tracker().announce(call.getAnnounce()));
+      case ANNOUNCE -> reply.setSameSession(context.peers().tracker().announce(call.getAnnounce()));
       case EVICT ->
           call.getEvict().getInodesList().forEach(inode -> reply.addOutcomes(evict(inode)));
       case RESTORE ->
@@ -80,63 +108,77 @@ public final class CacheCalls {
     return CompletableFuture.completedFuture(reply.build());
   }
 
+  /** Completes when {@link #readFiles} can answer the call; null: it can now. Does not wait. */
+  public @Nullable CompletableFuture<?> loadFor(ReadFiles ask) {
+    boolean lacks =
+        ask.getCached()
+            && ask.getInodesCount() == 1
+            && findWhole(new InodeId(ask.getInodes(0))) == null;
+    return lacks ? keeper.loadSmall(ask) : null;
+  }
+
+  public @Nullable LentRegion findWhole(InodeId file) {
+    return cached.findWhole(file);
+  }
+
+  /** Answers from the whole copies. */
+  public FileBytesList.Builder readFiles(ReadFiles ask, RpcResponder responder) {
+    long before = epoch.get(); // the copies are found afterwards
+    return SmallFileReplies.answer(ask, responder, cached::useWhole).setCacheEpoch(before);
+  }
+
   /** As {@code CacheCall.join}. Does not wait. */
-  public List<CachedAt> join(CachedAt replica) {
+  public List<CachedAt> join(CachedAt copy) {
     audit.onUse();
-    if (replica.getNumber() != 0) {
-      audit.departures().watchedBy(new NodeId(replica.getNode()));
+    if (copy.getNumber() != 0) {
+      audit.departures().watchedBy(new NodeId(copy.getNode()));
     }
-    return files.peers().tracker().join(replica);
+    return context.peers().tracker().join(copy);
   }
 
   private CompletableFuture<CacheReply> want(WantRange range) {
-    CachedReplica replica = cached.find(new InodeId(range.getReplica().getInode()));
-    if (replica == null || replica.number() != range.getReplica().getNumber()) {
+    CachedCopy copy = cached.find(new InodeId(range.getReplica().getInode()));
+    if (copy == null || copy.number() != range.getReplica().getNumber()) {
       throw new FsException(Errno.EIO, "the cached copy was evicted");
     }
     long offset = range.getOffset();
-    if (offset < 0
-        || range.getLength() <= 0
-        || offset > replica.file().size() - range.getLength()) {
+    if (offset < 0 || range.getLength() <= 0 || offset > copy.file().size() - range.getLength()) {
       throw new FsException(Errno.EINVAL, "a range beyond the file");
     }
-    if (replica.isWhole()) {
-      return CompletableFuture.completedFuture(answer(replica, range, null));
+    if (copy.isWhole()) {
+      return CompletableFuture.completedFuture(answer(copy, range, null));
     }
     return CompletableFuture.completedFuture(range)
-        .thenComposeAsync(asked -> fetch(replica, asked), files.demanded());
+        .thenComposeAsync(asked -> fetch(copy, asked), context.pool().demanded());
   }
 
-  private CompletableFuture<CacheReply> fetch(CachedReplica replica, WantRange range) {
-    if (!replica.awaits(
-        CachedReplica.pieceAt(range.getOffset()))) { // or the call may be a repetition
-      files
-          .admission()
-          .onWanted(
-              replica.file(),
-              new Range(range.getOffset(), range.getLength(), range.getUntil()),
-              range.getTicket());
+  private CompletableFuture<CacheReply> fetch(CachedCopy copy, WantRange range) {
+    if (!copy.awaits(CachedCopy.pieceAt(range.getOffset()))) { // or the call may be a repetition
+      admission.onWanted(
+          copy.file(),
+          new Range(range.getOffset(), range.getLength(), range.getUntil()),
+          range.getTicket());
     }
     // Hosts that disagree on a span's keeper must not wait for each other.
     boolean waits =
-        replica.awaitsAny()
-            && (!files.peers().isSpread(replica.file())
-                || files.origins().keeps(replica.file(), CachedReplica.pieceAt(range.getOffset())));
-    Fetch fetch = waits ? files.fetchOf(replica) : null;
+        copy.awaitsAny()
+            && (!context.peers().isSpread(copy.file())
+                || context.peers().keeps(copy.file(), CachedCopy.pieceAt(range.getOffset())));
+    Fetch fetch = waits ? fetches.fetchOf(copy) : null;
     CompletableFuture<Void> fetched =
         fetch != null
             ? fetch.need(range.getOffset(), range.getLength())
             : CompletableFuture.completedFuture(null);
-    return files
+    return context
         .environment()
         .completeAfter(
             fetched.thenApply(done -> true),
-            range.getAtOnce() ? Duration.ZERO : LONGEST_WAIT,
+            range.getAtOnce() ? Duration.ZERO : RangeWaits.LONGEST_WAIT,
             false)
         .handle(
             (done, failure) ->
                 failure != null || done || fetch == null
-                    ? answer(replica, range, failure)
+                    ? answer(copy, range, failure)
                     : notYet(fetch));
   }
 
@@ -147,44 +189,44 @@ public final class CacheCalls {
   }
 
   /** Fails only with EIO: the caller would take another errno for a failure of this host itself. */
-  private CacheReply answer(CachedReplica replica, WantRange range, @Nullable Throwable failure) {
-    boolean ready = replica.hasRange(range.getOffset(), range.getLength());
-    if (failure != null || replica.isEvicted() || !(ready || range.getKnowsAbsent())) {
+  private CacheReply answer(CachedCopy copy, WantRange range, @Nullable Throwable failure) {
+    boolean ready = copy.hasRange(range.getOffset(), range.getLength());
+    if (failure != null || copy.isEvicted() || !(ready || range.getKnowsAbsent())) {
       throw new FsException(
           Errno.EIO, failure == null ? "the cached copy was evicted" : failure.toString());
     }
     if (ready) {
-      cached.onReadByPeer(replica, CachedReplica.pieceAt(range.getOffset()), range.getLength());
+      cached.onReadByPeer(copy, CachedCopy.pieceAt(range.getOffset()), range.getLength());
     }
     CacheReply.Builder reply = CacheReply.newBuilder();
     if (range.getOffset() == 0) {
-      files
+      context
           .origins()
           .versions()
-          .lastNanos(replica.inode())
-          .ifPresent(last -> reply.setConfirmedNanos(files.environment().nanos() - last));
+          .lastNanos(copy.inode())
+          .ifPresent(last -> reply.setConfirmedNanos(context.environment().nanos() - last));
     }
     return reply
         .setReady(ready)
         .setAbsent(!ready)
-        .setWhole(replica.isWhole())
-        .setEvictedPieces(replica.evictedPieces())
+        .setWhole(copy.isWhole())
+        .setEvictedPieces(copy.evictedPieces())
         .build();
   }
 
   private CacheOutcome evict(long inode) {
     CacheOutcome.Builder outcome = CacheOutcome.newBuilder().setFinished(true);
-    CachedReplica replica = cached.find(new InodeId(inode));
-    if (replica == null) {
+    CachedCopy copy = cached.find(new InodeId(inode));
+    if (copy == null) {
       return outcome.build();
     }
-    audit.holdIfHostsAway(replica);
-    long bytes = replica.presentBytes();
-    if (cached.evict(replica)) {
+    audit.holdIfHostsAway(copy);
+    long bytes = copy.presentBytes();
+    if (cached.evict(copy)) {
       outcome.setBytes(bytes);
-    } else if (replica.isLastCopy()) {
+    } else if (copy.isLastCopy()) {
       outcome.setError("its home is away, so this may be its last copy");
-    } else if (!replica.isEvicted()) {
+    } else if (!copy.isEvicted()) {
       outcome.setError("programs have it open or mapped: try again when they have ended");
     }
     return outcome.build();

@@ -25,7 +25,7 @@ final class Departures {
   private final Environment environment;
   private final Peers peers;
 
-  /** The hosts that have cached replicas of this host's files, or once had. */
+  /** The hosts that have cached copies of this host's files, or once had. */
   private final Set<NodeId> watchers = ConcurrentHashMap.newKeySet();
 
   private final Map<NodeId, Long> leftAt = new ConcurrentHashMap<>();
@@ -49,7 +49,7 @@ final class Departures {
     try (Workers farewells = new Workers(environment, "cache-leave", Integer.MAX_VALUE)) {
       CacheCall call = CacheCall.newBuilder().setLeave(peers.self().value()).build();
       CompletableFuture<Void> told =
-          SealedFiles.forEach(
+          FetchPool.forEach(
               watchers, host -> peers.regions().tellCache(host, call.toBuilder()), farewells);
       boolean unused = environment.await(told, FAREWELL);
     } catch (InterruptedException e) {

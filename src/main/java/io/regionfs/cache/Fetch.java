@@ -1,16 +1,16 @@
 package io.regionfs.cache;
 
-import static io.regionfs.store.CachedReplica.pieceAt;
-import static io.regionfs.store.CachedReplica.startOf;
+import static io.regionfs.cache.copies.CachedCopy.pieceAt;
+import static io.regionfs.cache.copies.CachedCopy.startOf;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.FlightWindow.Flight;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -24,22 +24,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings the admitted pieces of one cached replica from its {@link Upstream}; {@code
- * store.CachedPiece} has their states. A piece that a program or a peer needs is fetched at once. A
- * few streams fetch the others in the background, onwards from the piece that was claimed last.
- * Adjacent pieces of a bucket's file are claimed as a batch, and arrive one by one. All who wait
- * for a piece get its failure, which ends the streams until somebody needs a piece again.
+ * Brings the admitted pieces of one cached copy from its {@link Upstream}; {@code CachedPiece} has
+ * their states. A piece that a program or a peer needs is fetched at once. A few streams fetch the
+ * others in the background, onwards from the piece that was claimed last. Adjacent pieces of a
+ * bucket's file are claimed as a batch, and arrive one by one. All who wait for a piece get its
+ * failure, which ends the streams until somebody needs a piece again.
  *
- * <p>The fetch ends when no piece is under way, and the replica is whole, evicted or idle. Safe for
- * use by many threads; its monitor comes before that of the replica.
+ * <p>The fetch ends when no piece is under way, and the copy is whole, evicted or idle. Safe for
+ * use by many threads; its monitor comes before that of the copy.
  */
 final class Fetch {
   private static final Logger LOG = LoggerFactory.getLogger(Fetch.class);
 
-  private final SealedFiles files;
-  private final CachedReplica replica;
+  private final FetchContext context;
+  private final CachedCopy copy;
   private final Upstream upstream;
   private final FetchQueue queue;
+  private final Runnable onEnded;
 
   @GuardedBy("this")
   private int underWay;
@@ -56,12 +57,13 @@ final class Fetch {
   @GuardedBy("this")
   private boolean over;
 
-  Fetch(SealedFiles files, CachedReplica replica, FetchQueue queue) {
-    this.files = files;
-    this.replica = replica;
-    this.upstream = new Upstream(files, replica.file(), replica.number(), replica.ticket());
+  Fetch(FetchContext context, CachedCopy copy, FetchQueue queue, Runnable onEnded) {
+    this.onEnded = onEnded;
+    this.context = context;
+    this.copy = copy;
+    this.upstream = new Upstream(context, copy.file(), copy.number(), copy.ticket());
     this.queue = queue;
-    this.neededNanos = files.environment().nanos();
+    this.neededNanos = context.environment().nanos();
   }
 
   /** See {@link Upstream#originIdleNanos}. */
@@ -70,7 +72,7 @@ final class Fetch {
   }
 
   /**
-   * Completes when the replica awaits nothing of the range, or this fetch has ended. Does not wait.
+   * Completes when the copy awaits nothing of the range, or this fetch has ended. Does not wait.
    */
   CompletableFuture<Void> need(long offset, int length) {
     CompletableFuture<?>[] arrivals =
@@ -83,10 +85,10 @@ final class Fetch {
 
   private CompletableFuture<Void> need(int piece) {
     int end = claimNeeded(piece);
-    CompletableFuture<Void> arrival = replica.arrivalOf(piece);
+    CompletableFuture<Void> arrival = copy.arrivalOf(piece);
     try {
       if (end > piece) {
-        files.demanded().execute(() -> queue.runNow(flight -> fetch(piece, end, flight)));
+        context.pool().demanded().execute(() -> queue.runNow(flight -> fetch(piece, end, flight)));
       }
     } catch (RejectedExecutionException | OutOfMemoryError e) {
       IntStream.range(piece, end).forEach(claimed -> finish(claimed, e));
@@ -99,8 +101,13 @@ final class Fetch {
    * If it is interrupted, the others who wait go on without the piece.
    */
   void fetchNow(int piece) {
+    context.pool().await(copy.inode(), fetchHere(piece));
+  }
+
+  /** As {@link #fetchNow}, but does not wait for another thread that has claimed the piece. */
+  CompletableFuture<Void> fetchHere(int piece) {
     int end = claimNeeded(piece);
-    CompletableFuture<Void> arrival = replica.arrivalOf(piece);
+    CompletableFuture<Void> arrival = copy.arrivalOf(piece);
     AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
     if (end > piece) {
       try {
@@ -112,24 +119,66 @@ final class Fetch {
     if (failure.get() instanceof FsException e && e.errno() == Errno.EINTR) {
       throw e;
     }
-    files.await(replica.inode(), arrival);
+    return arrival;
+  }
+
+  /**
+   * Fetches a small file into a loose piece, and stores that. Returns false if another thread has
+   * claimed the piece.
+   *
+   * @param aside whether another thread may store it, which takes as long as the call did
+   */
+  boolean fetchThrough(LoosePiece piece, boolean aside) {
+    if (claimNeeded(0) == 0) {
+      return false;
+    }
+    try {
+      upstream.read(new Range(0, piece.capacity()), piece);
+    } catch (RuntimeException | Error e) {
+      finish(0, e);
+      throw e;
+    }
+    LoosePiece shared = piece.share();
+    if (aside) {
+      context.pool().runAside(() -> storeClaimed(shared));
+    } else {
+      storeClaimed(shared);
+    }
+    return true;
+  }
+
+  /** Stores a small file that a reader has fetched, unless another thread is at that. */
+  void store(LoosePiece piece) {
+    if (claimNeeded(0) > 0) {
+      storeClaimed(piece.share());
+    }
+  }
+
+  private void storeClaimed(LoosePiece piece) {
+    try (piece) {
+      copy.fill(0, arrived -> {}, store -> store.accept(piece));
+      context.cached().onRead(copy, 0, piece.capacity());
+    } finally {
+      finish(0, null);
+    }
   }
 
   private synchronized int claimNeeded(int piece) {
-    neededNanos = files.environment().nanos();
+    neededNanos = context.environment().nanos();
     return claim(piece);
   }
 
   /** Returns the end of the batch, which is empty if the piece cannot be claimed. */
   private synchronized int claim(int first) {
-    int end = over || first < 0 ? first : replica.claim(first, queue.batchEnd(first));
+    int end = over || first < 0 ? first : copy.claim(first, queue.batchEnd(first));
     underWay += end - first;
     cursor = end > first ? end : cursor;
     return end;
   }
 
-  private synchronized void startStreams() {
-    for (; streams < queue.streams() && !over && replica.nextUnclaimed(0) >= 0; streams++) {
+  /** Has the admitted pieces fetched in the background. */
+  synchronized void startStreams() {
+    for (; streams < queue.streams() && !over && copy.nextUnclaimed(0) >= 0; streams++) {
       queue.submit(this::stream);
     }
   }
@@ -139,7 +188,7 @@ final class Fetch {
     int first;
     int end;
     synchronized (this) {
-      first = replica.nextUnclaimed(cursor);
+      first = copy.nextUnclaimed(cursor);
       end = claim(first);
     }
     boolean goesOn = fetch(first, end, flight) == null;
@@ -155,13 +204,17 @@ final class Fetch {
   @CanIgnoreReturnValue
   private @Nullable Throwable fetch(int first, int end, Flight flight) {
     queue.resize(flight, end - first);
-    long until = Math.min(replica.file().size(), startOf(end));
+    long until = Math.min(copy.file().size(), startOf(end));
     AtomicBoolean atLast = new AtomicBoolean();
     Throwable failure = null;
     for (int piece = first; piece < end; piece++) {
-      Range range = new Range(startOf(piece), replica.lengthOf(piece), until);
+      Range range = new Range(startOf(piece), copy.lengthOf(piece), until);
       if (failure == null) {
-        failure = fill(piece, buffer -> atLast.set(upstream.read(range, buffer, atLast.get())));
+        failure =
+            fill(
+                piece,
+                buffer ->
+                    atLast.set(upstream.read(range, new PieceTarget.Buffer(buffer), atLast.get())));
       }
       finish(piece, failure);
     }
@@ -171,29 +224,29 @@ final class Fetch {
   /** Returns the failure, if there is one. */
   private @Nullable Throwable fill(int piece, Consumer<TransferBuffer> source) {
     try {
-      replica.fill(piece, source, files::withBuffer);
-      queue.onArrived(replica.has(piece) ? replica.lengthOf(piece) : 0);
+      copy.fill(piece, source, context.pool()::withBuffer);
+      queue.onArrived(copy.has(piece) ? copy.lengthOf(piece) : 0);
       return null;
     } catch (FsException e) {
-      LOG.debug("File {} is not fetched: {}", replica.inode(), e.getMessage());
+      LOG.debug("File {} is not fetched: {}", copy.inode(), e.getMessage());
       return e;
     } catch (RuntimeException | LinkageError | AssertionError | VirtualMachineError e) {
-      LOG.error("Fetching file {} failed", replica.inode(), e);
+      LOG.error("Fetching file {} failed", copy.inode(), e);
       return e;
     }
   }
 
   private void finish(int piece, @Nullable Throwable failure) {
-    CompletableFuture<Void> arrival = replica.giveBack(piece);
+    CompletableFuture<Void> arrival = copy.giveBack(piece);
     synchronized (this) {
       underWay--;
     }
     boolean interrupted = failure instanceof FsException e && e.errno() == Errno.EINTR;
     if (failure instanceof FsException e && !interrupted) {
-      files.cached().giveUp(replica, piece, e, mayBePartlyLost(replica.file(), e));
+      context.cached().giveUp(copy, piece, e, mayBePartlyLost(copy.file(), e));
     }
-    if (replica.isWhole() || replica.isEvicted()) {
-      endIfIdle(files.environment().nanos());
+    if (copy.isWhole() || copy.isEvicted()) {
+      endIfIdle(context.environment().nanos());
     }
     if (failure == null || interrupted) {
       arrival.complete(null);
@@ -214,7 +267,7 @@ final class Fetch {
         return;
       }
       over = true;
-      files.onFetchEnded(replica);
+      onEnded.run();
     }
     upstream.close();
   }
@@ -222,7 +275,7 @@ final class Fetch {
   /** The threads are closed, so pieces that they have not begun never come. */
   void abandon() {
     FsException leaving = new FsException(Errno.EIO, "this node is leaving the cluster");
-    IntStream.range(0, CachedReplica.piecesOf(replica.file()))
-        .forEach(piece -> replica.arrivalOf(piece).completeExceptionally(leaving));
+    IntStream.range(0, CachedCopy.piecesOf(copy.file()))
+        .forEach(piece -> copy.arrivalOf(piece).completeExceptionally(leaving));
   }
 }

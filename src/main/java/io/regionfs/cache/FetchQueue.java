@@ -1,6 +1,6 @@
 package io.regionfs.cache;
 
-import static io.regionfs.store.CachedReplica.PIECE_BYTES;
+import static io.regionfs.cache.copies.CachedCopy.PIECE_BYTES;
 import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;

@@ -4,7 +4,6 @@ import io.regionfs.data.Origins.Range;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.SmallRead;
-import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.CachedAt;
@@ -15,46 +14,52 @@ import org.jspecify.annotations.Nullable;
 
 /** The hosts in the layout of a sealed file. */
 final class HomeSource implements PieceSource.Last {
-  private final SealedFiles files;
+  private final FetchContext context;
   private final Peers peers;
   private final Attributes file;
   private final AtomicReference<@Nullable Region> region = new AtomicReference<>();
 
-  HomeSource(SealedFiles files, Attributes file) {
-    this.files = files;
-    this.peers = files.peers();
+  HomeSource(FetchContext context, Attributes file) {
+    this.context = context;
+    this.peers = context.peers();
     this.file = file;
   }
 
   @Override
   public List<CachedAt> join(long number) {
-    return files.isOnlyPrimary(file) ? List.of() : peers.join(file, number, 0, false);
+    return context.host().isOnlyPrimary(file) ? List.of() : peers.join(file, number, 0, false);
   }
 
   @Override
-  public SmallRead joinAndRead(long number, Payload bytes) {
+  public SmallRead readAtTracker(long number, Payload bytes) {
     if (file.layout().hasSeveralParts()
-        || files.isOnlyPrimary(file)
+        || context.host().isOnlyPrimary(file)
         || peers.isSilent(file.home())
         || !isQuick()) {
-      return PieceSource.Last.super.joinAndRead(number, bytes);
+      return SmallRead.NOTHING;
     }
     SmallRead read = peers.regions().joinAndReadSmall(file, peers.own(file.inode(), number), bytes);
-    files.cached().counts().sourceBytes().add(read.arrived() ? file.size() : 0);
+    context.cached().counts().sourceBytes().add(read.arrived() ? file.size() : 0);
     return new SmallRead(read.arrived(), peers.others(read.holders()));
   }
 
   @Override
-  public boolean read(Range range, TransferBuffer buffer, long since) {
+  public boolean read(Range range, PieceTarget target, long since) {
     int length = range.length();
     byte[] all =
-        Upstream.isAllOfSmall(file, length) && !file.layout().hasSeveralParts()
-            ? files.host().regions().readSmall(List.of(file.inode()), file.home()).get(file.inode())
+        PieceSource.isAllOfSmall(file, range) && !file.layout().hasSeveralParts()
+            ? context
+                .host()
+                .regions()
+                .readSmall(List.of(file.inode()), file.home())
+                .get(file.inode())
             : null;
     if (all != null && all.length == length) {
-      Memory.put(buffer.address(), all, 0, length);
+      Memory.put(target.address(), all, 0, length);
     } else {
-      region().read(range.offset(), length, buffer, ReadSink.into(buffer, length));
+      target.transfer(
+          length,
+          buffer -> region().read(range.offset(), length, buffer, ReadSink.into(buffer, length)));
     }
     return true;
   }
@@ -71,7 +76,7 @@ final class HomeSource implements PieceSource.Last {
     if (known != null) {
       return known;
     }
-    Region opened = files.host().regions().open(file.inode(), file.layout(), false);
+    Region opened = context.host().regions().open(file.inode(), file.layout(), false);
     known = region.compareAndExchange(null, opened);
     if (known == null) {
       return opened;

@@ -2,29 +2,24 @@ package io.regionfs.cache;
 
 import static java.util.stream.Collectors.toMap;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.data.Holes;
 import io.regionfs.data.Origins;
-import io.regionfs.data.Region;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.Memory;
 import io.regionfs.proto.CacheCounts;
-import io.regionfs.proto.CachedAt;
-import io.regionfs.proto.Load;
-import io.regionfs.proto.OriginRead;
-import io.regionfs.store.CachedReplica;
-import io.regionfs.store.CachedReplicas;
-import io.regionfs.store.PieceClaim;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -34,41 +29,46 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
- * What differs for the sealed files that have an origin instead of a home. A file's tracker is also
- * its <i>keeper</i>: it begins a replica for whichever host asks, and so is the first link of the
- * chain. So a file is loaded once, and a cache spreads over the memory of all hosts, also if only
- * one reads it. Only while all files of a prefetch fit into this host does it load them itself,
- * which saves a transfer and a replica. Safe for use by many threads.
+ * What this host knows of the files that have an origin instead of a home: whether the origin still
+ * has their versions, where their holes are, and how often they are used. Safe for use by many
+ * threads.
  */
 public final class OriginFiles {
   /** How long an open of a file that is partly in memory waits for the origin. */
   private static final Duration CHECK = Duration.ofSeconds(1);
 
+  private static final int MOST_MAPPED_FILES = 4096;
+
   private final Environment environment;
   private final Origins origins;
   private final Metadata metadata;
-  private final CachedReplicas cached;
-  private final SealedFiles files;
+  private final CachedCopies cached;
+  private final CacheHost host;
+  private final FetchPool pool;
   private final ConfirmedVersions versions = new ConfirmedVersions();
   private final Map<InodeId, Counts> counts = new ConcurrentHashMap<>();
 
-  /** The change time of each top directory when its replicas were examined. For the audit only. */
+  /** The change time of each top directory when its copies were examined. For the audit only. */
   private Map<InodeId, Instant> examined = Map.of();
 
   /** The latest check of each cache that its origin has not answered in time. */
   private final Map<InodeId, CompletableFuture<Void>> overdue = new ConcurrentHashMap<>();
 
+  /** Of the files with several pieces that were checked last, the oldest first. */
+  @GuardedBy("this")
+  private final Map<InodeId, Holes> holes = new LinkedHashMap<>(16, 0.75f, true);
+
   private record Counts(LongAdder opens, LongAdder misses) {}
 
-  OriginFiles(SealedFiles.Host host, SealedFiles files) {
+  OriginFiles(CacheHost host, FetchPool pool) {
     this.environment = host.environment();
     this.origins = host.origins();
     this.metadata = host.metadata();
-    this.cached = host.memory().cached();
-    this.files = files;
+    this.cached = host.cached();
+    this.host = host;
+    this.pool = pool;
   }
 
   /** How long a read of the file may wait for peers and its origin together. */
@@ -82,20 +82,61 @@ public final class OriginFiles {
   }
 
   /** Fails as a read of the origin would. */
-  void checkVersion(InodeId file, long since) {
-    origins.prepare(file, Duration.ofNanos(environment.nanos() - since));
+  void checkVersion(Attributes file, long since) {
+    Duration waited = Duration.ofNanos(environment.nanos() - since);
+    if (hasUnknownHoles(file)) {
+      onMapped(file.inode(), origins.prepareAndMap(file.inode(), waited));
+    } else {
+      origins.prepare(file.inode(), waited);
+    }
+  }
+
+  /** Whether a file that {@link #checkVersion} has refused can be read as one that grows. */
+  boolean isGrowing(Attributes file) {
+    return origins.prepareGrowing(file.inode());
+  }
+
+  /** Whether {@link #checkVersion} may find some. */
+  boolean hasUnknownHoles(Attributes file) {
+    return file.hasOrigin()
+        && file.size() > CachedCopy.PIECE_BYTES
+        && !isMapped(file.inode())
+        && !origins.isBucket(host.cacheOf(file.inode()));
+  }
+
+  private synchronized boolean isMapped(InodeId file) {
+    return holes.containsKey(file);
+  }
+
+  private synchronized void onMapped(InodeId file, Holes found) {
+    holes.put(file, found);
+    if (holes.size() > MOST_MAPPED_FILES) {
+      holes.remove(holes.keySet().iterator().next());
+    }
+  }
+
+  /** As a check of the file's version has found them. None if there was no check. */
+  Holes holesOf(Attributes file) {
+    if (!file.hasOrigin() || file.size() <= CachedCopy.PIECE_BYTES) {
+      return Holes.NONE;
+    }
+    synchronized (this) {
+      return holes.getOrDefault(file.inode(), Holes.NONE);
+    }
   }
 
   /** ESTALE if the origin says soon that it has another version. What is in memory outlasts it. */
-  void checkVersionIfReachable(InodeId file, long since) {
-    InodeId top = cacheOf(file);
-    if (overdue.containsKey(top) || versions.isConfirmedAfter(file, since)) {
+  void checkVersionIfReachable(Attributes file, long since) {
+    InodeId top = host.cacheOf(file.inode());
+    if (overdue.containsKey(top)
+        || (versions.isConfirmedAfter(file.inode(), since) && !hasUnknownHoles(file))) {
       return;
     }
     CompletableFuture<Void> check =
-        CompletableFuture.runAsync(() -> origins.prepare(file, Duration.ZERO), files.demanded());
+        CompletableFuture.runAsync(() -> checkVersion(file, environment.nanos()), pool.demanded());
     try {
-      files.await(file, environment.completeAfter(check.thenApply(done -> true), CHECK, false));
+      pool.await(
+          file.inode(), environment.completeAfter(check.thenApply(done -> true), CHECK, false));
     } catch (FsException e) {
       if (e.errno() != Errno.ENXIO && e.errno() != Errno.ETIMEDOUT) {
         throw e;
@@ -107,68 +148,17 @@ public final class OriginFiles {
     }
   }
 
-  /** Whether this host loads the piece from an origin for the cluster. */
-  boolean keeps(Attributes file, int piece) {
-    return file.hasOrigin() && files.peers().keeperOf(file, piece).equals(files.peers().self());
-  }
-
-  /** Null without an origin. A duplicate stops being one if its bytes have to come from there. */
-  CachedReplica.@Nullable OfCache describe(Attributes file, int piece) {
-    InodeId top = cacheOf(file);
-    if (top == null) {
-      return null;
-    }
-    Peers peers = files.peers();
-    boolean first =
-        keeps(file, piece)
-            && (peers.isSpread(file) || !peers.tracker().knowsOther(file.inode(), peers.self()));
-    return new CachedReplica.OfCache(top, !first);
-  }
-
-  /** Null if the file has a home. */
-  @Nullable InodeId cacheOf(Attributes file) {
-    return file.hasOrigin() ? cacheOf(file.inode()) : null;
-  }
-
-  private InodeId cacheOf(InodeId file) {
-    CachedReplica replica = cached.find(file);
-    InodeId known = replica == null ? null : replica.cache();
-    return known != null ? known : origins.cacheOf(file);
-  }
-
-  /**
-   * Answers a host that begins to fetch or read a file which this host keeps, or is to take over.
-   */
-  List<CachedAt> load(Load load) {
-    InodeId inode = new InodeId(load.getReplica().getInode());
-    CachedReplica known = cached.find(inode);
-    Attributes file = known != null ? known.file() : metadata.attributes(inode);
-    if (!file.hasOrigin() || file.size() == 0) {
-      throw new FsException(Errno.EINVAL, "file " + inode + " has no bytes at an origin");
-    }
-    long ticket = load.getTicket();
-    Tracker tracker = files.peers().tracker();
-    CachedReplica own =
-        files.admit(ticket == 0 ? PieceClaim.none(file) : PieceClaim.prefetch(file, ticket));
-    if (own != null) {
-      if (ticket != 0 && !keeps(file, 0)) {
-        // It has spilled over from its keeper, so it is no duplicate.
-        for (int piece = 0; piece < CachedReplica.piecesOf(file); piece++) {
-          cached.onLoadFromOrigin(own, piece);
-        }
-      }
-      cached.onOpened(own);
-      tracker.note(files.peers().own(inode, own.number()));
-    }
-    return tracker.join(load.getReplica());
-  }
-
   void opened(InodeId file) {
-    countsOf(cacheOf(file)).opens.increment();
+    countsOf(host.cacheOf(file)).opens.increment();
   }
 
   void missed(InodeId file) {
-    countsOf(cacheOf(file)).misses.increment();
+    countsOf(host.cacheOf(file)).misses.increment();
+  }
+
+  /** The open goes on to a load, which counts as its miss instead. */
+  void takeBackMiss(InodeId file) {
+    countsOf(host.cacheOf(file)).misses.decrement();
   }
 
   private Counts countsOf(InodeId top) {
@@ -188,51 +178,33 @@ public final class OriginFiles {
     counts.forEach(
         (top, own) -> of.apply(top).setOpens(own.opens.sum()).setMisses(own.misses.sum()));
     origins.troubles().forEach((top, text) -> of.apply(top).setUnreachable(text));
-    for (CachedReplica replica : cached.all()) {
-      InodeId top = replica.cache();
+    for (CachedCopy copy : cached.all()) {
+      InodeId top = copy.cache();
       if (top != null) {
         CacheCounts.Builder one = of.apply(top);
-        one.setCachedBytes(one.getCachedBytes() + replica.presentBytes());
+        one.setCachedBytes(one.getCachedBytes() + copy.presentBytes());
       }
     }
     return all.entrySet().stream().collect(toMap(Map.Entry::getKey, one -> one.getValue().build()));
   }
 
-  /** Reads at most a piece for a program without a mount. */
-  public ByteString read(Attributes file, OriginRead range) {
-    byte[] bytes = new byte[range.getLength()];
-    try (Region region = files.open(file)) {
-      if (range.getOpens()) {
-        region.prepare(false);
-      }
-      files.withBuffer(
-          buffer ->
-              region.read(
-                  range.getOffset(),
-                  bytes.length,
-                  buffer,
-                  (address, length) -> Memory.get(address, bytes, 0, length)));
-    }
-    return UnsafeByteOperations.unsafeWrap(bytes);
-  }
-
   /**
-   * The replicas of caches that were refreshed or removed since the last call.
+   * The copies of caches that were refreshed or removed since the last call.
    *
    * @param begun has those that are new since then
    */
-  List<CachedReplica> suspects(Collection<CachedReplica> begun) {
+  List<CachedCopy> suspects(Collection<CachedCopy> begun) {
     Map<InodeId, Instant> now = new HashMap<>();
     Stream.concat(
             examined.keySet().stream(),
-            begun.stream().map(CachedReplica::cache).filter(Objects::nonNull))
+            begun.stream().map(CachedCopy::cache).filter(Objects::nonNull))
         .forEach(top -> now.computeIfAbsent(top, this::changeTime));
     Set<InodeId> changed = new HashSet<>(now.keySet());
     changed.removeIf(top -> Objects.equals(now.get(top), examined.get(top)));
-    List<CachedReplica> suspects =
+    List<CachedCopy> suspects =
         changed.isEmpty()
             ? List.of()
-            : cached.all().stream().filter(replica -> changed.contains(replica.cache())).toList();
+            : cached.all().stream().filter(copy -> changed.contains(copy.cache())).toList();
     now.values().removeIf(Instant.MAX::equals);
     examined = now;
     return suspects;

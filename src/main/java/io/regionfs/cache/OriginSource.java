@@ -1,12 +1,14 @@
 package io.regionfs.cache;
 
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.OriginRegion;
+import io.regionfs.data.Origins;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.data.Region;
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.data.SmallRead;
 import io.regionfs.model.Attributes;
 import io.regionfs.proto.CachedAt;
-import io.regionfs.store.CachedReplica;
+import io.regionfs.rpc.Payload;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -14,46 +16,65 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** The origin of a cache's file. */
 final class OriginSource implements PieceSource.Last {
-  private final SealedFiles files;
+  private final FetchContext context;
   private final Attributes file;
   private final long ticket;
+  private final boolean tolerant;
   private final AtomicBoolean missed = new AtomicBoolean();
   private final AtomicInteger reading = new AtomicInteger();
 
-  OriginSource(SealedFiles files, Attributes file, long ticket) {
-    this.files = files;
+  /**
+   * @param tolerant whether it reads as {@link Origins#readTolerantly} does
+   */
+  OriginSource(FetchContext context, Attributes file, long ticket, boolean tolerant) {
+    this.tolerant = tolerant;
+    this.context = context;
     this.file = file;
     this.ticket = ticket;
   }
 
   @Override
   public List<CachedAt> join(long number) {
-    CachedReplica own = number == 0 ? null : files.cached().find(file.inode());
+    CachedCopy own = number == 0 ? null : context.cached().find(file.inode());
     boolean keeperLoads = own == null || !own.isOfWholePrefetch();
-    return files.peers().join(file, number, ticket, keeperLoads);
+    // With a ticket, the keeper would admit all pieces, and so the holes too.
+    boolean dense = context.origins().holesOf(file).isEmpty();
+    return context.peers().join(file, number, dense ? ticket : 0, keeperLoads);
+  }
+
+  /** A keeper that lacks the file loads it meanwhile. A link of a chain has to join instead. */
+  @Override
+  public SmallRead readAtTracker(long number, Payload bytes) {
+    Peers peers = context.peers();
+    boolean arrived =
+        number == 0 && ticket == 0 && peers.readSmall(file, peers.keeperOf(file, 0), bytes);
+    context.cached().counts().peerBytes().add(arrived ? file.size() : 0);
+    return new SmallRead(arrived, List.of());
   }
 
   @Override
-  public boolean read(Range range, TransferBuffer buffer, long since) {
-    long now = files.environment().nanos();
+  public boolean read(Range range, PieceTarget target, long since) {
+    Origins origins = context.host().origins();
+    long now = context.environment().nanos();
+    if (tolerant) {
+      origins.readTolerantly(file.inode(), range, target.address(), Duration.ofNanos(now - since));
+      return true;
+    }
     reading.incrementAndGet();
     try {
-      files
-          .host()
-          .origins()
-          .read(file.inode(), range, buffer.address(), Duration.ofNanos(now - since));
+      origins.read(file.inode(), range, target.address(), Duration.ofNanos(now - since));
     } finally {
       reading.decrementAndGet();
     }
     if (range.offset() == 0) { // later bytes may come from an earlier request
-      files.origins().versions().onConfirmed(file.inode(), now);
+      context.origins().versions().onConfirmed(file.inode(), now);
     }
-    CachedReplica own = files.cached().find(file.inode());
+    CachedCopy own = context.cached().find(file.inode());
     if (own != null) {
-      files.cached().onLoadFromOrigin(own, CachedReplica.pieceAt(range.offset()));
+      context.cached().onLoadFromOrigin(own, CachedCopy.pieceAt(range.offset()));
     }
     if (ticket == 0 && !missed.getAndSet(true)) {
-      files.origins().missed(file.inode());
+      context.origins().missed(file.inode());
     }
     return true;
   }
@@ -74,6 +95,6 @@ final class OriginSource implements PieceSource.Last {
 
   @Override
   public Region region() {
-    return new OriginRegion(file, files.host().origins());
+    return new OriginRegion(file, context.host().origins());
   }
 }

@@ -3,7 +3,6 @@ package io.regionfs.cache;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
-import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -16,34 +15,39 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
-/** The replica of another host, which may lack any piece. Safe for use by many threads. */
+/** The copy of another host, which may lack any piece. Safe for use by many threads. */
 final class PeerCopy implements PieceSource, AutoCloseable {
   /** A peer may take this long to get a range itself, beyond the time that an origin takes. */
   private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(20);
 
-  private final SealedFiles files;
+  private final FetchContext context;
   private final Peers peers;
   private final Attributes file;
-  private final CachedAt replica;
+  private final CachedAt copy;
   private final NodeId host;
+  private final boolean missed;
   private volatile Region region;
   private final AtomicLong evictedPieces = new AtomicLong();
   private volatile boolean whole;
   private volatile boolean failed;
   private volatile @Nullable Long atOriginNanos;
 
-  PeerCopy(SealedFiles files, Attributes file, CachedAt replica) {
-    this.files = files;
-    this.peers = files.peers();
+  /**
+   * @param missed whether the host has just failed to send all of the small file
+   */
+  PeerCopy(FetchContext context, Attributes file, CachedAt copy, boolean missed) {
+    this.missed = missed;
+    this.context = context;
+    this.peers = context.peers();
     this.file = file;
-    this.replica = replica;
-    this.host = new NodeId(replica.getNode());
+    this.copy = copy;
+    this.host = new NodeId(copy.getNode());
     this.region = open();
   }
 
   @SuppressWarnings("MustBeClosedChecker") // closed when it is replaced, or by close()
   private Region open() {
-    return peers.regions().openCopy(file.inode(), host, replica.getNumber());
+    return peers.regions().openCopy(file.inode(), host, copy.getNumber());
   }
 
   boolean isAt(NodeId other) {
@@ -55,10 +59,13 @@ final class PeerCopy implements PieceSource, AutoCloseable {
     return whole;
   }
 
-  /** Its {@link Upstream#originIdleNanos}. That time grows if hosts wait for each other. */
+  /**
+   * How long ago it, or a host that it waits for, was reading the origin. That time grows if hosts
+   * wait for each other.
+   */
   OptionalLong originIdleNanos() {
     Long at = atOriginNanos;
-    return at == null ? OptionalLong.empty() : OptionalLong.of(files.environment().nanos() - at);
+    return at == null ? OptionalLong.empty() : OptionalLong.of(context.environment().nanos() - at);
   }
 
   /** If so, it is not to be asked again. */
@@ -67,18 +74,20 @@ final class PeerCopy implements PieceSource, AutoCloseable {
   }
 
   @Override
-  public boolean read(Range range, TransferBuffer buffer, long since) {
+  public boolean read(Range range, PieceTarget target, long since) {
     int length = range.length();
     try {
-      boolean small = Upstream.isAllOfSmall(file, length) && !peers.isSilent(host);
-      if (small && readSmall(buffer)) {
+      boolean small = PieceSource.isAllOfSmall(file, range);
+      if (small && !missed && readSmall(target)) {
         return true;
       }
       if (!await(range, 0, since)) {
         return false;
       }
-      if (!small || !readSmall(buffer)) {
-        region.read(range.offset(), length, buffer, ReadSink.into(buffer, length));
+      if (!small || !readSmall(target)) {
+        target.transfer(
+            length,
+            buffer -> region.read(range.offset(), length, buffer, ReadSink.into(buffer, length)));
       }
       return true;
     } catch (FsException e) {
@@ -88,8 +97,8 @@ final class PeerCopy implements PieceSource, AutoCloseable {
     }
   }
 
-  private boolean readSmall(TransferBuffer buffer) {
-    return peers.regions().readSmallCached(file, host, buffer.address());
+  private boolean readSmall(PieceTarget target) {
+    return target.receive((int) file.size(), bytes -> peers.readSmall(file, host, bytes));
   }
 
   /**
@@ -118,16 +127,16 @@ final class PeerCopy implements PieceSource, AutoCloseable {
   }
 
   private WantRange.Builder want(Range range) {
-    WantRange.Builder want = WantRange.newBuilder().setReplica(replica).setKnowsAbsent(true);
+    WantRange.Builder want = WantRange.newBuilder().setReplica(copy).setKnowsAbsent(true);
     return want.setOffset(range.offset()).setLength(range.length()).setUntil(range.until());
   }
 
   private boolean ask(WantRange range, long since) {
-    long start = files.environment().nanos();
+    long start = context.environment().nanos();
     for (long now = start; true; ) {
       CacheReply reply = peers.waits().ask(range, now - start);
       if (reply.hasConfirmedNanos()) {
-        files.origins().versions().onConfirmed(file.inode(), now - reply.getConfirmedNanos());
+        context.origins().versions().onConfirmed(file.inode(), now - reply.getConfirmedNanos());
       }
       if (reply.getReady()) {
         whole = reply.getWhole();
@@ -141,12 +150,12 @@ final class PeerCopy implements PieceSource, AutoCloseable {
       if (reply.getAbsent()) {
         return false;
       }
-      now = files.environment().nanos();
+      now = context.environment().nanos();
       if (reply.hasOriginIdleNanos()) {
         atOriginNanos = now - reply.getOriginIdleNanos();
       }
       long stalled = Math.min(now - start, originIdleNanos().orElse(Long.MAX_VALUE));
-      if (stalled > STALL_NANOS || now - since > files.origins().patienceNanos(file)) {
+      if (stalled > STALL_NANOS || now - since > context.origins().patienceNanos(file)) {
         throw new FsException(Errno.EIO, "node " + host + " does not get the range either");
       }
     }

@@ -1,6 +1,7 @@
 package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
@@ -14,7 +15,7 @@ import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.CachedList;
 import io.regionfs.proto.Load;
-import io.regionfs.store.CachedReplica;
+import io.regionfs.rpc.Payload;
 import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -26,12 +27,11 @@ import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The other hosts that keep cached replicas or track them. Safe for use by many threads. */
+/** The other hosts that keep cached copies or track them. Safe for use by many threads. */
 final class Peers {
   private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
 
@@ -48,29 +48,27 @@ final class Peers {
   private final NodeId self;
   private final MetadataClient metadata;
   private final RemoteRegions regions;
-  private final Function<Attributes, FetchQueue> queues;
+  private final FetchQueues queues;
   private final Tracker tracker;
   private final RangeWaits waits;
+  private final FetchPool pool;
+  private final Census census;
   private final Map<NodeId, Long> silentSince = new ConcurrentHashMap<>();
 
-  /**
-   * @param regions gives up after a few seconds
-   */
-  Peers(
-      Environment environment,
-      NodeId self,
-      MetadataClient metadata,
-      RemoteRegions regions,
-      Function<Attributes, FetchQueue> queues) {
+  Peers(CacheHost node, FetchPool pool, FetchQueues queues) {
+    this.pool = pool;
+    this.census =
+        new Census(
+            node, pool.demanded(), host -> ask(host, CacheCall.newBuilder().setCensus(true)));
     this.queues = queues;
-    this.environment = environment;
+    this.environment = node.environment();
     this.tracker = new Tracker(environment);
     this.waits =
         new RangeWaits(
             environment, (host, range) -> ask(host, CacheCall.newBuilder().setWant(range)));
-    this.self = self;
-    this.metadata = metadata;
-    this.regions = regions;
+    this.self = node.self();
+    this.metadata = node.metadata();
+    this.regions = node.peers();
   }
 
   NodeId self() {
@@ -90,7 +88,7 @@ final class Peers {
     return tracker;
   }
 
-  /** The living hosts that can keep cached replicas. */
+  /** The living hosts that can keep cached copies. */
   List<NodeId> living() {
     return metadata.steadyNodes().stream()
         .filter(node -> node.isLender() && node.knowsLayouts())
@@ -115,7 +113,7 @@ final class Peers {
    */
   boolean isSpread(Attributes file) {
     ClusterNode keeper =
-        file.hasOrigin() && file.size() > CachedReplica.PIECE_BYTES
+        file.hasOrigin() && file.size() > CachedCopy.PIECE_BYTES
             ? bestFor(file.inode().value())
             : null;
     return keeper != null && keeper.capacityBytes() > 0 && file.size() > keeper.capacityBytes();
@@ -125,10 +123,15 @@ final class Peers {
   NodeId keeperOf(Attributes file, int piece) {
     long span =
         piece > 0 && isSpread(file)
-            ? queues.apply(file).batchStart(piece) * SPANS / CachedReplica.piecesOf(file)
+            ? queues.of(file).batchStart(piece) * SPANS / CachedCopy.piecesOf(file)
             : 0;
     ClusterNode keeper = bestFor(file.inode().value() + span * SPREAD);
     return keeper == null ? self : keeper.id();
+  }
+
+  /** Whether this host loads the piece from an origin for the cluster. */
+  boolean keeps(Attributes file, int piece) {
+    return file.hasOrigin() && keeperOf(file, piece).equals(self);
   }
 
   /** Each host gets keys in proportion to its memory. */
@@ -159,8 +162,8 @@ final class Peers {
   }
 
   /**
-   * Has a host begin a replica, for a prefetch with room for the whole file. Returns it; none if
-   * the host has no room.
+   * Has a host begin a copy, for a prefetch with room for the whole file. Returns it; none if the
+   * host has no room.
    */
   List<CachedAt> loadAt(NodeId host, InodeId file, long ticket) {
     Load.Builder load = Load.newBuilder().setReplica(own(file, 0)).setTicket(ticket);
@@ -192,14 +195,17 @@ final class Peers {
   }
 
   /**
-   * The replicas from which this host may read, the best first. None if the tracker is silent.
+   * The copies from which this host may read, the best first. None if the tracker is silent.
    *
-   * @param number of the replica that this host begins to fill; 0: it only reads
+   * @param number of the copy that this host begins to fill; 0: it only reads
    * @param ticket of the prefetch that has asked for the file; 0: none has
    * @param loads whether the tracker is to get the file from its origin
    */
   List<CachedAt> join(Attributes file, long number, long ticket, boolean loads) {
     NodeId host = trackerOf(file, living());
+    if (host.equals(self) && file.hasOrigin()) {
+      awaitCensus(file);
+    }
     CachedAt own = own(file.inode(), number);
     CacheCall.Builder call =
         loads
@@ -213,6 +219,35 @@ final class Peers {
     }
   }
 
+  /** To be called before this host's tracker names the copies of a cache's file. */
+  void awaitCensus(Attributes file) {
+    pool.await(file.inode(), census.take());
+  }
+
+  /** One call for all of a small file. Returns false if the host has no whole copy. */
+  boolean readSmall(Attributes file, NodeId host, Payload bytes) {
+    if (host.equals(self) || isSilent(host)) {
+      return false;
+    }
+    return file.hasOrigin()
+        ? waits.withPlaceIfFree(
+            host, may -> regions.readSmallCached(file.inode(), host, bytes, may))
+        : regions.readSmallCached(file.inode(), host, bytes, false);
+  }
+
+  /** Whether another host has all of a small file of a cache. No bytes move. */
+  boolean haveSmall(Attributes file) {
+    return hasSmall(file, keeperOf(file, 0))
+        || join(file, 0, 0, false).stream()
+            .anyMatch(copy -> hasSmall(file, new NodeId(copy.getNode())));
+  }
+
+  private boolean hasSmall(Attributes file, NodeId host) {
+    return !host.equals(self)
+        && !isSilent(host)
+        && regions.readSmallCached(file.inode(), host, null, false);
+  }
+
   /** Those that other living hosts have. */
   List<CachedAt> others(List<CachedAt> copies) {
     List<NodeId> living = copies.isEmpty() ? List.of() : living();
@@ -221,12 +256,12 @@ final class Peers {
         .toList();
   }
 
-  Map<NodeId, List<CachedAt>> byTracker(Collection<CachedReplica> replicas, List<NodeId> living) {
+  Map<NodeId, List<CachedAt>> byTracker(Collection<CachedCopy> copies, List<NodeId> living) {
     Map<NodeId, List<CachedAt>> byTracker = new HashMap<>();
-    for (CachedReplica replica : replicas) {
+    for (CachedCopy copy : copies) {
       byTracker
-          .computeIfAbsent(trackerOf(replica.file(), living), host -> new ArrayList<>())
-          .add(own(replica.inode(), replica.number()));
+          .computeIfAbsent(trackerOf(copy.file(), living), host -> new ArrayList<>())
+          .add(own(copy.inode(), copy.number()));
     }
     return byTracker;
   }

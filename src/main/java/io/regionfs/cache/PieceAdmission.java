@@ -1,21 +1,21 @@
 package io.regionfs.cache;
 
-import static io.regionfs.store.CachedReplica.PIECE_BYTES;
+import static io.regionfs.cache.copies.CachedCopy.PIECE_BYTES;
 import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.cache.copies.PieceClaim;
+import io.regionfs.cache.copies.PieceClaim.Reason;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.model.Attributes;
-import io.regionfs.store.CachedReplica;
-import io.regionfs.store.CachedReplicas;
 import io.regionfs.store.Pages;
-import io.regionfs.store.PieceClaim;
-import io.regionfs.store.PieceClaim.Reason;
 import java.util.concurrent.TimeUnit;
 
 /**
  * Decides from the reads which pieces ask for memory. These are guesses; {@link
- * io.regionfs.store.FetchCredit} bounds what wrong ones cost. Safe for use by many threads.
+ * io.regionfs.cache.copies.FetchCredit} bounds what wrong ones cost. Safe for use by many threads.
  *
  * <p>A read may cost four times its bytes, counted as at least 64 KiB: once for itself, twice as
  * credit of the reader's host, and once as credit of the file's keeper.
@@ -23,8 +23,11 @@ import java.util.concurrent.TimeUnit;
 final class PieceAdmission {
   private static final int LEAST_READ_BYTES = 64 << 10;
 
-  /** Fetching such a piece takes little longer than fetching a part of it. */
-  private static final int SMALL_BYTES = 4 * LEAST_READ_BYTES;
+  /** Any read pays for a piece of this size. */
+  private static final int PAID_BYTES = 4 * LEAST_READ_BYTES;
+
+  /** The kernel asks for at least so much at once when a program streams a file. */
+  private static final int STREAMED_BYTES = 128 << 10;
 
   /**
    * A shorter run may be the kernel's read-around for a few faults of a mapping. The program has
@@ -46,46 +49,82 @@ final class PieceAdmission {
   /** So long after its last read of a file, this host still fetches it for later hosts. */
   private static final long READING_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  private final SealedFiles files;
-  private final CachedReplicas cached;
+  private final FetchContext context;
+  private final Fetches fetches;
+  private final CachedCopies cached;
   private final ReadHistory history = new ReadHistory();
 
-  PieceAdmission(SealedFiles files, CachedReplicas cached) {
-    this.files = files;
-    this.cached = cached;
+  PieceAdmission(FetchContext context, Fetches fetches) {
+    this.context = context;
+    this.fetches = fetches;
+    this.cached = context.cached();
   }
 
   /**
-   * A program opens a file that has an origin. The window of a file just read whole goes on here.
-   *
-   * @param paged whether the kernel has read the file before, and so may not read it now
+   * Whether a read brings all of the file as a {@code LoosePiece}. A keeper loads its own files
+   * into their copies instead.
    */
-  void onOpen(Attributes file, boolean paged) {
+  boolean isLoose(Attributes file, Range read) {
+    return file.isSmall()
+        && (read.offset() == 0 || file.size() <= 4L * Math.max(LEAST_READ_BYTES, read.length()))
+        && !file.layout().hasSeveralParts()
+        && cached.find(file.inode()) == null
+        && !context.peers().keeps(file, 0);
+  }
+
+  /**
+   * A program opens a file that has an origin. Of a large one that loads nothing, except that the
+   * window of a file just read whole goes on here.
+   */
+  void onOpen(Attributes file) {
     if (hasBatches(file)) {
       readAhead(file, 0, history.takeReadWholeSince(now() - READING_NANOS), false);
     }
-    if (!paged) {
-      admitStart(file);
+    admitIfSmall(file);
+  }
+
+  /**
+   * A program of any host opens a small file whose pages its kernel has, and so may not read it. If
+   * the file has just got this keeper, each such open would ask the origin until it is loaded.
+   */
+  void onPagedOpen(Attributes file) {
+    CachedCopy copy =
+        context.peers().keeps(file, 0) && !cached.hasEvicted(file.inode(), 0)
+            ? fetches.admit(new PieceClaim(file, 0, 1, Reason.TOUCHED, 0))
+            : null;
+    if (copy != null && copy.awaitsAny()) {
+      fetches.fetchOf(copy).startStreams();
     }
   }
 
   private long now() {
-    return files.environment().nanos();
+    return context.environment().nanos();
   }
 
   private boolean hasBatches(Attributes file) {
-    return file.size() > PIECE_BYTES && files.queueOf(file).batchPieces() > 1;
+    return file.size() > PIECE_BYTES && context.queues().of(file).batchPieces() > 1;
   }
 
-  private void admitStart(Attributes file) {
-    admit(file, 0, 1, file.size() <= SMALL_BYTES ? Reason.EARNED : Reason.TOUCHED);
+  private void admitIfSmall(Attributes file) {
+    if (file.isSmall()) {
+      admit(file, 0, 1, Reason.NEEDED);
+    }
   }
 
-  /** A program of this host is about to read the range. */
-  void onRead(Attributes file, long offset, int length) {
-    CachedReplica replica = cached.find(file.inode());
-    boolean whole = replica != null && replica.isWhole();
+  /** Whether it is the first read of a cache's large file, and may be all: a header or a footer. */
+  private boolean isPeek(Attributes file, int length) {
+    return file.hasOrigin()
+        && !file.isSmall()
+        && length < STREAMED_BYTES
+        && !history.knows(file.inode());
+  }
+
+  /** A program of this host is about to read the range. Returns whether it only peeks. */
+  boolean onRead(Attributes file, long offset, int length) {
+    CachedCopy copy = cached.find(file.inode());
+    boolean whole = copy != null && copy.isWhole();
     boolean batches = hasBatches(file);
+    boolean peek = !whole && isPeek(file, length);
     long run = whole && !batches ? 0 : history.onRead(file.inode(), offset, length, now());
     if (batches && offset + length == file.size()) {
       // Reads that overtake each other can split a run.
@@ -95,10 +134,11 @@ final class PieceAdmission {
       }
     }
     cached.credit().earn(2 * weight(length, whole ? 0 : run));
-    if (!whole) {
+    if (!whole && !peek) {
       admitRange(file, offset, length, run);
       readAhead(file, offset + length, run, false);
     }
+    return peek;
   }
 
   /** Some reads of the run may have been overtaken. */
@@ -114,35 +154,39 @@ final class PieceAdmission {
   void onWanted(Attributes file, Range range, long ticket) {
     long offset = range.offset();
     int length = range.length();
-    int piece = CachedReplica.pieceAt(offset);
-    boolean allOfPiece = length == CachedReplica.lengthOf(file, piece);
+    int piece = CachedCopy.pieceAt(offset);
+    boolean allOfPiece = length == CachedCopy.lengthOf(file, piece);
     long until = Math.max(offset + 1, Math.min(range.until(), file.size()));
-    int end = Math.min(CachedReplica.pieceAt(until - 1) + 1, files.queueOf(file).batchEnd(piece));
-    if (!files.origins().keeps(file, piece)) {
+    int end =
+        Math.min(CachedCopy.pieceAt(until - 1) + 1, context.queues().of(file).batchEnd(piece));
+    if (!context.peers().keeps(file, piece)) {
       if (allOfPiece) {
         relay(file, piece, end);
       }
     } else if (ticket != 0) {
-      var unused = files.admit(PieceClaim.needed(file, piece, ticket));
+      var unused = fetches.admit(PieceClaim.needed(file, piece, ticket));
     } else if (allOfPiece) {
       if (end > piece + 1 && !isAdmitted(file, piece)) {
         admit(file, piece, end, Reason.NEEDED);
       }
       admitRange(file, offset, length, 0); // that host reads ahead itself
     } else if (offset + length == 1) {
-      admitStart(file);
+      admitIfSmall(file);
     } else {
+      boolean peek = isPeek(file, length);
       long run = history.onRead(file.inode(), offset, length, now());
       cached.credit().earn(weight(length, run));
-      admitRange(file, offset, length, run);
-      readAhead(file, offset + length, run, files.peers().isSpread(file));
+      if (!peek) {
+        admitRange(file, offset, length, run);
+        readAhead(file, offset + length, run, context.peers().isSpread(file));
+      }
     }
   }
 
   /** A host fetches for the next one of a chain only what its own programs are likely to read. */
   private void relay(Attributes file, int piece, int end) {
     long run = history.longestRunSince(file.inode(), now() - READING_NANOS);
-    if (run > 0 && !files.peers().isSpread(file) && !isAdmitted(file, piece)) {
+    if (run > 0 && !context.peers().isSpread(file) && !isAdmitted(file, piece)) {
       admit(file, piece, end, run >= PIECE_BYTES / 4 ? Reason.AHEAD : Reason.TOUCHED);
     }
   }
@@ -153,15 +197,15 @@ final class PieceAdmission {
 
   private void admitRange(Attributes file, long offset, int length, long run) {
     long end = offset + length;
-    for (int piece = CachedReplica.pieceAt(offset); CachedReplica.startOf(piece) < end; piece++) {
+    for (int piece = CachedCopy.pieceAt(offset); CachedCopy.startOf(piece) < end; piece++) {
       if (isAdmitted(file, piece)) {
         continue;
       }
-      long start = CachedReplica.startOf(piece);
-      int size = CachedReplica.lengthOf(file, piece);
+      long start = CachedCopy.startOf(piece);
+      int size = CachedCopy.lengthOf(file, piece);
       long read = Math.min(end, start + size) - Math.max(offset, start);
       boolean earned =
-          size <= SMALL_BYTES
+          size <= PAID_BYTES
               || (end - run <= start && run >= size / 4)
               || history.onMiss(file.inode(), piece, Pages.up(read)) > Pages.up(size);
       if (admit(
@@ -192,13 +236,13 @@ final class PieceAdmission {
    * @param inBatch whether this host sees only the run's batch, because others have other keepers
    */
   private void readAhead(Attributes file, long offset, long run, boolean inBatch) {
-    int next = CachedReplica.pieceAt(offset + PIECE_BYTES - 1);
-    int pieces = CachedReplica.piecesOf(file);
+    int next = CachedCopy.pieceAt(offset + PIECE_BYTES - 1);
+    int pieces = CachedCopy.piecesOf(file);
     if (next == pieces || 2 * run < PIECE_BYTES) {
       return;
     }
-    FetchQueue queue = files.queueOf(file);
-    long seen = inBatch ? offset - CachedReplica.startOf(queue.batchStart(next - 1)) : offset;
+    FetchQueue queue = context.queues().of(file);
+    long seen = inBatch ? offset - CachedCopy.startOf(queue.batchStart(next - 1)) : offset;
     long window = window(run, hasBatches(file) && isFromStart(seen, run));
     int last = inBatch ? Math.min(pieces, queue.batchEnd(next - 1)) : pieces;
     int end = (int) Math.min(last, next + Math.min(window, queue.mostBytesAhead()) / PIECE_BYTES);
@@ -218,14 +262,16 @@ final class PieceAdmission {
     }
   }
 
+  /** A hole needs no memory, so it counts as admitted. */
   private boolean isAdmitted(Attributes file, int piece) {
-    CachedReplica replica = cached.find(file.inode());
-    return replica != null && replica.isAdmitted(piece);
+    CachedCopy copy = cached.find(file.inode());
+    return (copy != null && copy.isAdmitted(piece))
+        || context.origins().holesOf(file).contains(CachedCopy.startOf(piece));
   }
 
   @CanIgnoreReturnValue
   private boolean admit(Attributes file, int first, int end, Reason reason) {
     return (end == first + 1 && isAdmitted(file, first))
-        || files.admit(new PieceClaim(file, first, end, reason, 0)) != null;
+        || fetches.admit(new PieceClaim(file, first, end, reason, 0)) != null;
   }
 }

@@ -1,6 +1,10 @@
 package io.regionfs.cache;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.cache.copies.PieceClaim;
+import io.regionfs.data.Holes;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -12,9 +16,6 @@ import io.regionfs.proto.CacheOutcome;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.Prefetch;
-import io.regionfs.store.CachedReplica;
-import io.regionfs.store.CachedReplicas;
-import io.regionfs.store.PieceClaim;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
@@ -25,6 +26,9 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -52,8 +56,9 @@ final class Prefetches implements AutoCloseable {
 
   private final Environment environment;
   private final Metadata metadata;
-  private final CachedReplicas cached;
-  private final SealedFiles files;
+  private final CachedCopies cached;
+  private final FetchContext context;
+  private final Fetches fetches;
 
   /** By their tickets. */
   @GuardedBy("this")
@@ -74,11 +79,13 @@ final class Prefetches implements AutoCloseable {
     volatile boolean tooLarge;
   }
 
-  Prefetches(SealedFiles.Host host, SealedFiles files) {
+  Prefetches(FetchContext context, Fetches fetches) {
+    CacheHost host = context.host();
+    this.fetches = fetches;
     this.environment = host.environment();
     this.metadata = host.metadata();
-    this.cached = host.memory().cached();
-    this.files = files;
+    this.cached = host.cached();
+    this.context = context;
   }
 
   /** Completes when all files are finished, or with their progress after a moment. */
@@ -138,7 +145,7 @@ final class Prefetches implements AutoCloseable {
       closed = true;
       last = List.copyOf(runs.values());
     }
-    last.forEach(run -> run.threads.closeAndAwait(SealedFiles.CLOSING));
+    last.forEach(run -> run.threads.closeAndAwait(FetchPool.CLOSING));
   }
 
   private final class Task {
@@ -147,7 +154,7 @@ final class Prefetches implements AutoCloseable {
     private final InodeId inode;
     private final CompletableFuture<CacheOutcome> outcome = new CompletableFuture<>();
     private volatile long askedNanos = environment.nanos();
-    private volatile @Nullable CachedReplica replica;
+    private volatile @Nullable CachedCopy copy;
 
     Task(Run run, long ticket, InodeId inode) {
       this.ticket = ticket;
@@ -161,7 +168,7 @@ final class Prefetches implements AutoCloseable {
     }
 
     CacheOutcome progress() {
-      CachedReplica filling = replica;
+      CachedCopy filling = copy;
       return outcome.getNow(
           CacheOutcome.newBuilder().setBytes(filling == null ? 0 : filling.presentBytes()).build());
     }
@@ -200,17 +207,18 @@ final class Prefetches implements AutoCloseable {
                 ? "it is still being written: try again after its last close"
                 : "it is not sealed: run regionfs seal first");
       }
-      if (file.size() == 0 || files.needsNoReplica(file)) {
+      if (file.size() == 0 || context.host().needsNoCopy(file)) {
         return file.size();
       }
-      if (files.peers().isSpread(file) && file.size() > cached.roomBytes()) {
-        loadSpread(file);
-        return 0;
+      Holes holes = findHoles(file);
+      boolean fits = file.size() - holes.bytes() <= cached.roomBytes();
+      if (!holes.isEmpty() || (context.peers().isSpread(file) && !fits)) {
+        return loadPieces(file, holes, fits);
       }
       boolean anyHost = file.hasOrigin(); // what counts is that it leaves the origin
       // A duplicate would push out files that only this host has.
       boolean leftToKeeper =
-          anyHost && run.tooLarge && !files.origins().keeps(file, 0) && cached.find(inode) == null;
+          anyHost && run.tooLarge && !context.peers().keeps(file, 0) && cached.find(inode) == null;
       if (leftToKeeper && loadAtPeers(file, List.of())) {
         return 0;
       }
@@ -223,19 +231,31 @@ final class Prefetches implements AutoCloseable {
       throw noRoom();
     }
 
+    /** A file that some host has completely needs no origin, which may be gone or have changed. */
+    private Holes findHoles(Attributes file) {
+      if (context.origins().hasUnknownHoles(file) && cached.findWhole(inode) == null) {
+        try (Upstream upstream = new Upstream(context, file, 0, 0)) {
+          if (!upstream.isWholeAtPeer()) {
+            context.origins().checkVersion(file, environment.nanos());
+          }
+        }
+      }
+      return context.origins().holesOf(file);
+    }
+
     /** Returns false if this host has no room. */
     private boolean loadHere(PieceClaim claim) {
-      CachedReplica filling = files.admit(claim);
+      CachedCopy filling = fetches.admit(claim);
       if (filling == null) {
         return false;
       }
-      replica = filling;
+      copy = filling;
       if (!run.tooLarge) {
         filling.onWholePrefetch();
       }
       for (int piece = claim.first(); piece < claim.end(); piece++) {
         while (filling.awaits(piece)) {
-          files.fetchOf(filling).fetchNow(piece);
+          fetches.fetchOf(filling).fetchNow(piece);
         }
       }
       boolean loaded = IntStream.range(claim.first(), claim.end()).allMatch(filling::has);
@@ -246,27 +266,41 @@ final class Prefetches implements AutoCloseable {
       return loaded;
     }
 
-    /** Loads each piece at its keeper, or here if that is full. */
-    private void loadSpread(Attributes file) {
-      try (Upstream upstream = new Upstream(files, file, 0, ticket)) {
-        List<Integer> firsts = IntStream.range(0, FetchQueue.ORIGIN_STREAMS).boxed().toList();
-        files.await(
-            file.inode(),
-            SealedFiles.forEach(
-                firsts, first -> loadShare(file, first, upstream), files.demanded()));
+    /**
+     * Loads each piece that is no hole, at this host or at its keeper. Returns as {@link #fetch}.
+     *
+     * @param here whether this host is tried first
+     */
+    private long loadPieces(Attributes file, Holes holes, boolean here) {
+      AtomicLong next = new AtomicLong();
+      AtomicBoolean elsewhere = new AtomicBoolean(!here);
+      try (Upstream upstream = new Upstream(context, file, 0, ticket)) {
+        Consumer<Integer> stream =
+            unused -> {
+              for (int piece; (piece = takePiece(next, file, holes)) >= 0; ) {
+                requireAsked();
+                PieceClaim claim = PieceClaim.needed(file, piece, ticket);
+                if (!here || !loadHere(claim)) {
+                  elsewhere.set(true);
+                  if (upstream.awaitPeer(piece) == null && !loadHere(claim)) {
+                    throw noRoom();
+                  }
+                }
+              }
+            };
+        List<Integer> streams = IntStream.range(0, FetchQueue.ORIGIN_STREAMS).boxed().toList();
+        context
+            .pool()
+            .await(file.inode(), FetchPool.forEach(streams, stream, context.pool().demanded()));
       }
+      return elsewhere.get() ? 0 : file.size();
     }
 
-    private void loadShare(Attributes file, int first, Upstream upstream) {
-      for (int piece = first;
-          piece < CachedReplica.piecesOf(file);
-          piece += FetchQueue.ORIGIN_STREAMS) {
-        requireAsked();
-        if (upstream.awaitPeer(piece) == null
-            && !loadHere(PieceClaim.needed(file, piece, ticket))) {
-          throw noRoom();
-        }
-      }
+    /** Takes the first piece with data from an offset on; -1 if there is none. */
+    private static int takePiece(AtomicLong next, Attributes file, Holes holes) {
+      long offset =
+          holes.nextData(next.getAndUpdate(at -> holes.nextData(at) + CachedCopy.PIECE_BYTES));
+      return offset < file.size() ? CachedCopy.pieceAt(offset) : -1;
     }
 
     /**
@@ -275,20 +309,20 @@ final class Prefetches implements AutoCloseable {
      * @param copies none: those that its keeper names
      */
     private boolean loadAtPeers(Attributes file, List<CachedAt> copies) {
-      try (Upstream upstream = new Upstream(files, file, 0, ticket)) {
+      try (Upstream upstream = new Upstream(context, file, 0, ticket)) {
         upstream.joined(copies);
-        return IntStream.range(0, CachedReplica.piecesOf(file))
+        return IntStream.range(0, CachedCopy.piecesOf(file))
             .allMatch(piece -> upstream.awaitPeer(piece) != null);
       }
     }
 
     /** Keepers get their files by their total memory, so one may be full while others are not. */
     private boolean spillOver(Attributes file) {
-      for (NodeId host : files.peers().spares(file.inode())) {
+      for (NodeId host : context.peers().spares(file.inode())) {
         if (file.size() >= run.refused.getOrDefault(host, Long.MAX_VALUE)) {
           continue;
         }
-        List<CachedAt> copies = files.peers().loadAt(host, file.inode(), ticket);
+        List<CachedAt> copies = context.peers().loadAt(host, file.inode(), ticket);
         if (!copies.isEmpty()) {
           return loadAtPeers(file, copies);
         }

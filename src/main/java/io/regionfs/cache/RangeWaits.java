@@ -5,12 +5,14 @@ import io.regionfs.model.NodeId;
 import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.WantRange;
 import io.regionfs.threads.Environment;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import java.util.function.BiFunction;
+import java.util.function.Predicate;
 
 /**
  * Waits for ranges that peers are still fetching. A connection has few places for calls. If slow
@@ -20,6 +22,9 @@ import java.util.function.BiFunction;
 final class RangeWaits {
   /** Of the 15 calls that a connection has in flight. */
   static final int MOST_WAITING = 10;
+
+  /** How long such a call waits at the peer: well within the deadline of a call. */
+  static final Duration LONGEST_WAIT = Duration.ofSeconds(1);
 
   private static final long SHORTEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
@@ -42,7 +47,7 @@ final class RangeWaits {
     NodeId host = new NodeId(range.getReplica().getNode());
     Places free = places.computeIfAbsent(host, key -> new Places());
     try {
-      if (!free.take(0)) {
+      if (!free.tryTake()) {
         CacheReply now = call.apply(host, range.toBuilder().setAtOnce(true).build());
         long pause = Math.min(SHORTEST_PAUSE_NANOS + waitedNanos / 2, LONGEST_PAUSE_NANOS);
         if (now.getReady() || !free.take(pause)) {
@@ -50,7 +55,7 @@ final class RangeWaits {
         }
       }
     } catch (InterruptedException e) {
-      throw SealedFiles.interrupted(new InodeId(range.getReplica().getInode()), e);
+      throw FetchPool.interrupted(new InodeId(range.getReplica().getInode()), e);
     }
     try {
       return call.apply(host, range);
@@ -59,11 +64,35 @@ final class RangeWaits {
     }
   }
 
+  /** Makes a call at once, and tells it whether it may wait at the host. */
+  boolean withPlaceIfFree(NodeId host, Predicate<Boolean> call) {
+    Places free = places.computeIfAbsent(host, key -> new Places());
+    boolean taken = free.tryTake();
+    try {
+      return call.test(taken);
+    } finally {
+      if (taken) {
+        free.giveBack();
+      }
+    }
+  }
+
   /** For the calls that wait at one peer. */
   private final class Places {
     private final Lock lock = environment.newLock();
     private final Condition freed = lock.newCondition();
     private int taken;
+
+    boolean tryTake() {
+      lock.lock();
+      try {
+        boolean isFree = taken < MOST_WAITING;
+        taken += isFree ? 1 : 0;
+        return isFree;
+      } finally {
+        lock.unlock();
+      }
+    }
 
     /** Returns false if none is free within this time. */
     boolean take(long nanos) throws InterruptedException {

@@ -53,6 +53,10 @@ final class ReadHistory {
     return finished.isEmpty() ? 0 : finished.remove().bytes;
   }
 
+  synchronized boolean knows(InodeId file) {
+    return runs.containsKey(file);
+  }
+
   /** Returns how many bytes have been read in sequence, with these. */
   synchronized long onRead(InodeId file, long offset, int length, long nowNanos) {
     Deque<Run> known = runs.computeIfAbsent(file, key -> new ArrayDeque<>(2));

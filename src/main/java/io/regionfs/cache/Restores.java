@@ -1,5 +1,7 @@
 package io.regionfs.cache;
 
+import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.Regions;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
@@ -11,7 +13,6 @@ import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.InodeList;
 import io.regionfs.replication.Replicator;
-import io.regionfs.store.CachedReplica;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.LocalRegion;
@@ -29,9 +30,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes this host the home of sealed files that their own hosts have lost. It links the cached
- * replica to a region first, or else copies it into spare memory, and changes the layout
- * afterwards. Safe for use by many threads.
+ * Makes this host the home of sealed files that their own hosts have lost. It links the cached copy
+ * to a region first, or else copies it into spare memory, and changes the layout afterwards. Safe
+ * for use by many threads.
  *
  * <pre>
  * whole     -> last copy  the file's hosts have ended, or lack its bytes; it is not evicted now
@@ -50,6 +51,7 @@ final class Restores {
   private final NodeId self;
   private final MetadataClient metadata;
   private final LentMemory memory;
+  private final CachedCopies cached;
   private final Replicator replicator;
   private final Regions regions;
   private final Peers peers;
@@ -57,23 +59,24 @@ final class Restores {
   private final Lock large;
 
   /** This host tries these again, but nobody should wait for that. */
-  private final Set<CachedReplica> failed = weakSet();
+  private final Set<CachedCopy> failed = weakSet();
 
   /** Somebody waits for these files. */
-  private final Set<CachedReplica> demanded = weakSet();
+  private final Set<CachedCopy> demanded = weakSet();
 
-  Restores(SealedFiles.Host host, Peers peers, Departures departures) {
+  Restores(CacheHost host, Peers peers, Departures departures) {
     this.large = host.environment().newLock();
     this.departures = departures;
     this.self = host.self();
     this.metadata = host.metadata();
     this.memory = host.memory();
+    this.cached = host.cached();
     this.replicator = host.replicator();
     this.regions = host.regions();
     this.peers = peers;
   }
 
-  private static Set<CachedReplica> weakSet() {
+  private static Set<CachedCopy> weakSet() {
     return Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
   }
 
@@ -107,19 +110,19 @@ final class Restores {
     return null;
   }
 
-  void demand(CachedReplica replica) {
-    demanded.add(replica);
+  void demand(CachedCopy copy) {
+    demanded.add(copy);
   }
 
   /** Returns whether somebody has asked for the file since the last call. */
-  boolean takeDemand(CachedReplica replica) {
-    return demanded.remove(replica);
+  boolean takeDemand(CachedCopy copy) {
+    return demanded.remove(copy);
   }
 
-  /** Whether a lost file is left to its hosts, which were only unmounted. Its replicas serve it. */
-  boolean awaitsHosts(CachedReplica replica) {
+  /** Whether a lost file is left to its hosts, which were only unmounted. Its copies serve it. */
+  boolean awaitsHosts(CachedCopy copy) {
     List<ReplicaSet> away =
-        replica.file().layout().parts().stream()
+        copy.file().layout().parts().stream()
             .filter(part -> part.upToDate().stream().noneMatch(metadata::isAlive))
             .toList();
     return !away.isEmpty()
@@ -127,14 +130,14 @@ final class Restores {
             .allMatch(part -> part.upToDate().stream().anyMatch(departures::isExpectedBack));
   }
 
-  boolean hasFailed(CachedReplica replica) {
-    return failed.contains(replica);
+  boolean hasFailed(CachedCopy copy) {
+    return failed.contains(copy);
   }
 
-  /** Of several hosts with a whole replica, the one with the lowest number restores the file. */
-  List<CachedReplica> leftToThisHost(Collection<CachedReplica> lost) {
-    Map<Long, CachedReplica> left = new HashMap<>();
-    lost.forEach(replica -> left.put(replica.inode().value(), replica));
+  /** Of several hosts with a whole copy, the one with the lowest number restores the file. */
+  List<CachedCopy> leftToThisHost(Collection<CachedCopy> lost) {
+    Map<Long, CachedCopy> left = new HashMap<>();
+    lost.forEach(copy -> left.put(copy.inode().value(), copy));
     for (NodeId host : peers.living()) {
       if (host.value() < self.value()) {
         peers.inBatches(
@@ -154,21 +157,21 @@ final class Restores {
   }
 
   /**
-   * @param replica is whole, and held as the last copy
+   * @param copy is whole, and held as the last copy
    */
-  void restore(CachedReplica replica) {
-    boolean alone = replica.bytes() > LARGE_BYTES;
+  void restore(CachedCopy copy) {
+    boolean alone = copy.bytes() > LARGE_BYTES;
     if (alone) {
       large.lock();
     }
     try {
-      restoreIfLost(replica);
+      restoreIfLost(copy);
     } catch (FsException e) {
       boolean overtaken = e.errno() == Errno.ESTALE || e.errno() == Errno.ENOENT;
-      if (!overtaken && failed.add(replica)) {
+      if (!overtaken && failed.add(copy)) {
         LOG.warn(
             "File {} is lost but for cached copies, and this host cannot become its home yet: {}",
-            replica.inode(),
+            copy.inode(),
             e.getMessage());
       }
     } finally {
@@ -178,33 +181,31 @@ final class Restores {
     }
   }
 
-  private void restoreIfLost(CachedReplica replica) {
-    Attributes file = metadata.attributes(replica.inode());
+  private void restoreIfLost(CachedCopy copy) {
+    Attributes file = metadata.attributes(copy.inode());
     ReplicaSet lost = lostPart(file);
     if (lost == null) {
       return;
     }
     boolean hostAlive = lost.upToDate().stream().anyMatch(metadata::isAlive);
     LentRegion own = memory.findOrNull(file.inode());
-    boolean links = own == null && memory.cached().canLink(replica);
+    boolean links = own == null && cached.canLink(copy);
     if (!links) {
-      memory
-          .cached()
-          .requireSpare(file.allocatedBytes() - (own == null ? 0 : own.slot().allocatedBytes()));
+      cached.requireSpare(file.allocatedBytes() - (own == null ? 0 : own.slot().allocatedBytes()));
     }
     Consumer<LentRegion> claim =
         region -> {
           if (links) {
-            replica.linkTo(region);
+            cached.link(copy, region);
           } else {
             region.fillFromSpare(file.allocatedBytes());
-            SparseCopy.copy(replica, file, new LocalRegion(region), regions);
+            SparseCopy.copy(copy, file, new LocalRegion(region), regions);
           }
           region.changes().setModified(file.mtime());
           metadata.restore(file.inode(), file.layout(), self, hostAlive);
         };
-    memory.cached().replaceByRegion(replica, links, () -> becomeHome(file, claim));
-    failed.remove(replica);
+    cached.replaceByRegion(copy, links, () -> becomeHome(file, claim));
+    failed.remove(copy);
     LOG.info("This host has restored file {} from its cached copy", file.inode());
   }
 

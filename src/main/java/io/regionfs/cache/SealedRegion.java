@@ -1,6 +1,10 @@
 package io.regionfs.cache;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.BackingFile;
+import io.regionfs.data.Holes;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.data.ReadOnlyRegion;
 import io.regionfs.data.ReadSink;
@@ -9,45 +13,52 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
-import io.regionfs.store.CachedReplica;
-import io.regionfs.store.CachedReplicas;
 import java.time.Instant;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An open sealed file. A read waits for the pieces that {@link PieceAdmission} gets memory for. Of
- * other pieces it fetches only its own bytes, from other hosts' replicas or the file's source.
+ * A sealed file that programs of this host have open. A read waits for the pieces that {@link
+ * PieceAdmission} gets memory for. Of other pieces it fetches only its own bytes from the {@link
+ * Upstream}. Safe for use by many threads.
  */
 final class SealedRegion extends ReadOnlyRegion {
-  private final SealedFiles files;
-  private final CachedReplicas cached;
+  private final FetchContext context;
+  private final CachedCopies cached;
+  private final PieceAdmission admission;
   private final Attributes file;
   private final OwnCopy own;
   private final Upstream upstream;
 
-  /** Is used while this host has no replica. */
-  private final KeeperReads.@Nullable Reader atKeeper;
+  /** Replaces {@link #upstream} once the origin has another version. Nothing is admitted then. */
+  private final AtomicReference<@Nullable Upstream> tolerant = new AtomicReference<>();
 
   /** Whether this open has been counted. */
   private final AtomicBoolean counted = new AtomicBoolean();
 
+  /** Whether the last read was a peek, and has counted as a miss at the origin. */
+  private final AtomicBoolean peekMissed = new AtomicBoolean();
+
+  private volatile Holes holes;
   private volatile boolean paged;
   private volatile boolean closed;
 
-  SealedRegion(SealedFiles files, KeeperReads smallFiles, Attributes file) {
+  SealedRegion(FetchContext context, OwnCopy own, PieceAdmission admission, Attributes file) {
     super(file);
-    this.files = files;
-    this.cached = files.cached();
+    this.context = context;
+    this.cached = context.cached();
+    this.admission = admission;
     this.file = file;
-    this.own = new OwnCopy(files, cached, file);
-    this.upstream = new Upstream(files, file, 0, 0);
-    this.atKeeper = smallFiles.open(file, upstream);
-    CachedReplica replica = cached.find(file.inode());
-    if (replica != null) {
-      cached.onOpened(replica);
+    this.own = own;
+    this.upstream = new Upstream(context, file, 0, 0);
+    this.holes = context.origins().holesOf(file);
+    CachedCopy copy = cached.find(file.inode());
+    if (copy != null) {
+      cached.onOpened(copy);
     }
-    if (replica != null && replica.isWhole()) {
+    if (copy != null && copy.isWhole()) {
       counted.set(true);
       cached.counts().hits().increment();
     }
@@ -55,44 +66,14 @@ final class SealedRegion extends ReadOnlyRegion {
 
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    read(offset, readable(offset, length, staging), staging, sink, false);
-  }
-
-  /**
-   * @param lends whether the sink may get a replica's own memory, as {@link CachedReplica#lend}
-   *     says
-   */
-  private void read(long offset, int count, TransferBuffer staging, ReadSink sink, boolean lends) {
-    if (count > 0) {
-      countMiss();
-      if (atKeeper != null && atKeeper.tryRead(offset, count, sink, lends)) {
-        return;
-      }
-      files.admission().onRead(file, offset, count);
-    }
-    // Each part arrives at the start of the buffer, so the last one comes first.
-    for (long end = offset + count, start; end > offset; end = start) {
-      start = Math.max(offset, CachedReplica.startOf(CachedReplica.pieceAt(end - 1)));
-      Range part = new Range(start, (int) (end - start));
-      boolean direct = lends && part.length() == count;
-      if (direct && own.lend(part, staging, sink)) {
-        return;
-      }
-      if (direct || !own.read(part, staging, files.environment().nanos())) {
-        upstream.read(start, part.length(), staging);
-      }
-      if (start > offset) {
-        Memory.copy(staging.address(), staging.address() + start - offset, part.length());
-      }
-    }
-    sink.accept(staging.address(), count);
+    read(new Range(offset, readable(offset, length, staging)), staging, sink, false);
   }
 
   @Override
   public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
     int count = readable(offset, length, staging);
-    read(offset, count, staging, sink, true);
-    if (file.size() >= CachedReplica.PIECE_BYTES) {
+    read(new Range(offset, count), staging, sink, true);
+    if (file.size() >= CachedCopy.PIECE_BYTES) {
       paged = true;
       cached.onPaged(file, offset, count);
       if (closed) { // the kernel has had its answer
@@ -101,33 +82,124 @@ final class SealedRegion extends ReadOnlyRegion {
     }
   }
 
-  @Override
-  public void prepare(boolean warm) {
-    CachedReplica replica = cached.find(file.inode());
-    if (file.size() > 0 && (replica == null || !replica.isWhole())) {
-      countMiss();
-      if (atKeeper == null || replica != null || !atKeeper.tryPrepare(warm)) {
-        checkVersion(warm);
+  /**
+   * @param lends whether the sink may get a copy's own memory, as {@link CachedCopy#lend} says
+   */
+  private void read(Range range, TransferBuffer staging, ReadSink sink, boolean lends) {
+    if (range.length() == 0) {
+      sink.accept(staging.address(), 0);
+      return;
+    }
+    countMiss();
+    if (tolerant.get() == null) {
+      try {
+        readPieces(range, upstream, staging, sink, lends);
+        return;
+      } catch (FsException e) {
+        if (e.errno() != Errno.ESTALE || !file.hasOrigin()) {
+          throw e;
+        }
       }
     }
-    files.origins().opened(file.inode());
+    readPieces(range, beginTolerating(), staging, sink, lends);
+  }
+
+  @CanIgnoreReturnValue
+  private Upstream beginTolerating() {
+    return Objects.requireNonNull(
+        tolerant.updateAndGet(known -> known != null ? known : Upstream.tolerant(context, file)));
+  }
+
+  private void readPieces(
+      Range range, Upstream from, TransferBuffer staging, ReadSink sink, boolean lends) {
+    boolean admits = from.equals(upstream);
+    if (file.isSmall()
+        && own.lendLoose(
+            range, admits && admission.isLoose(file, range) ? from : null, sink, lends)) {
+      return;
+    }
+    long offset = range.offset();
+    if (peekMissed.get() && peekMissed.getAndSet(false)) {
+      context.origins().takeBackMiss(file.inode());
+    }
+    boolean peek =
+        admits
+            && holes.nextData(offset) < range.until()
+            && admission.onRead(file, offset, range.length())
+            && !from.hasReadOrigin();
+    // Each part arrives at the start of the buffer, so the last one comes first.
+    for (long end = range.until(), start; end > offset; end = start) {
+      start = Math.max(offset, CachedCopy.startOf(CachedCopy.pieceAt(end - 1)));
+      Range part = new Range(start, (int) (end - start));
+      boolean direct = lends && part.length() == range.length();
+      if (admits) {
+        own.await(start);
+      }
+      if (holes.contains(start)) {
+        Memory.fill(staging.address(), part.length(), (byte) 0);
+      } else if (!own.lend(part, staging, direct ? sink : ReadSink.into(staging, part.length()))) {
+        from.read(part, new PieceTarget.Buffer(staging));
+      } else if (direct) {
+        return;
+      }
+      if (start > offset) {
+        Memory.copy(staging.address(), staging.address() + start - offset, part.length());
+      }
+    }
+    if (peek && from.hasReadOrigin()) {
+      peekMissed.set(true);
+    }
+    sink.accept(staging.address(), range.length());
   }
 
   /** Unless some host has all of this version, the open has to notice a change at the origin. */
-  private void checkVersion(boolean warm) {
-    long start = files.environment().nanos();
-    files.admission().onOpen(file, warm);
-    CachedReplica before = cached.find(file.inode());
-    boolean loadsNow = before != null && before.awaits(0);
-    CachedReplica replica = own.fetched(0);
-    if (replica != null && replica.isWhole()) {
+  @Override
+  public void prepare(boolean warm) {
+    CachedCopy copy = cached.find(file.inode());
+    if (file.size() > 0 && (copy == null || !copy.isWhole())) {
+      countMiss();
+      try {
+        checkVersion(warm, context.environment().nanos());
+        holes = context.origins().holesOf(file);
+      } catch (FsException e) {
+        if (e.errno() != Errno.ESTALE || !context.origins().isGrowing(file)) {
+          throw e;
+        }
+        beginTolerating();
+      }
+    }
+    context.origins().opened(file.inode());
+  }
+
+  /** A small file is fetched now, because only an open can still go on to a new version. */
+  private void checkVersion(boolean warm, long start) {
+    Range nothing = new Range(0, 0);
+    if (tolerant.get() != null) { // the kernel may have pages that were only tolerated
+      context.origins().checkVersion(file, start);
+    } else if (file.isSmall() && warm) {
+      admission.onPagedOpen(file);
+      if (!context.peers().haveSmall(file)) {
+        context.origins().checkVersionIfReachable(file, start);
+      }
+    } else if (!admission.isLoose(file, nothing)
+        || !own.lendLoose(nothing, upstream, (address, length) -> {}, false)) {
+      admission.onOpen(file);
+      checkPieces(start);
+    }
+  }
+
+  private void checkPieces(long start) {
+    CachedCopy copy = cached.find(file.inode());
+    boolean loadsNow = copy != null && copy.awaits(0);
+    own.await(0);
+    if (copy != null && copy.isWhole()) {
       return;
     }
     PeerCopy peer = upstream.awaitPeer(0);
-    if (peer == null && (replica == null || !replica.has(0))) {
-      files.origins().checkVersion(file.inode(), start);
-    } else if (peer == null ? !(loadsNow && files.origins().keeps(file, 0)) : !peer.isWhole()) {
-      files.origins().checkVersionIfReachable(file.inode(), start);
+    if (peer == null && (copy == null || copy.presentBytes() == 0)) {
+      context.origins().checkVersion(file, start);
+    } else if (peer == null ? !(loadsNow && context.peers().keeps(file, 0)) : !peer.isWhole()) {
+      context.origins().checkVersionIfReachable(file, start);
     }
   }
 
@@ -139,8 +211,8 @@ final class SealedRegion extends ReadOnlyRegion {
 
   @Override
   public @Nullable BackingFile passThrough() {
-    CachedReplica replica = cached.find(file.inode());
-    return replica == null ? null : replica.passThrough();
+    CachedCopy copy = cached.find(file.inode());
+    return copy == null ? null : copy.passThrough();
   }
 
   @Override
@@ -162,12 +234,14 @@ final class SealedRegion extends ReadOnlyRegion {
   @Override
   public void close() {
     closed = true;
-    if (atKeeper != null) {
-      atKeeper.close();
-    }
+    own.close();
     if (paged) {
       cached.onClosed(file);
     }
     upstream.close();
+    Upstream second = tolerant.get();
+    if (second != null) {
+      second.close();
+    }
   }
 }

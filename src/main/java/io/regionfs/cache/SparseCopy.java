@@ -1,5 +1,6 @@
 package io.regionfs.cache;
 
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
@@ -10,15 +11,14 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
-import io.regionfs.store.CachedReplica;
 import io.regionfs.store.Pages;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Copies a cached replica into a region, which then takes as much memory as the file's attributes
- * say and its quotas count. A cached replica does not know which of its zeros were holes. So pages
- * of zeros are left out first, and then as many of them get memory as the file had.
+ * Copies a cached copy into a region, which then takes as much memory as the file's attributes say
+ * and its quotas count. A cached copy does not know which of its zeros were holes. So pages of
+ * zeros are left out first, and then as many of them get memory as the file had.
  */
 final class SparseCopy {
   private record Zeros(long offset, long length) {}
@@ -32,16 +32,16 @@ final class SparseCopy {
 
   /**
    * @param target empty, or with some of the file's bytes
-   * @throws FsException ESTALE if the cached replica is evicted meanwhile
+   * @throws FsException ESTALE if the cached copy is evicted meanwhile
    */
-  static void copy(CachedReplica replica, Attributes file, Region target, Regions regions) {
+  static void copy(CachedCopy source, Attributes file, Region target, Regions regions) {
     SparseCopy copy = new SparseCopy(target);
-    try (TransferBuffer buffer = regions.newBuffer(replica.lengthOf(0))) {
-      for (int piece = 0; piece < CachedReplica.piecesOf(replica.file()); piece++) {
-        long offset = CachedReplica.startOf(piece);
-        int length = replica.lengthOf(piece);
+    try (TransferBuffer buffer = regions.newBuffer(source.lengthOf(0))) {
+      for (int piece = 0; piece < CachedCopy.piecesOf(source.file()); piece++) {
+        long offset = CachedCopy.startOf(piece);
+        int length = source.lengthOf(piece);
         if (Thread.currentThread().isInterrupted()
-            || !replica.lend(offset, length, buffer, ReadSink.into(buffer, length))) {
+            || !source.lend(offset, length, buffer, ReadSink.into(buffer, length))) {
           throw new FsException(Errno.ESTALE, "the cached copy is gone");
         }
         copy.writeData(offset, buffer, length);

@@ -18,28 +18,28 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Knows which hosts have cached replicas of some files, in the order in which they began to fetch.
+ * Knows which hosts have cached copies of some files, in the order in which they began to fetch.
  * Each host fetches from the one before it. So the hosts form a chain, each sends the file once,
  * and no host waits for one that waits for it. Safe for use by many threads.
  */
 final class Tracker {
   /**
-   * How long a session lasts without a call, and a replica that no session covers. Hosts up to
-   * 0.6.0 have no sessions.
+   * How long a session lasts without a call, and a copy that no session covers. Hosts up to 0.6.0
+   * have no sessions.
    */
   static final Duration MEMORY = Duration.ofMinutes(5);
 
   private static final int MOST_NAMED = 64;
 
-  private record Heard(CachedAt replica, long heardNanos) {}
+  private record Heard(CachedAt copy, long heardNanos) {}
 
-  /** Covers the replicas that its host has announced since it began. */
+  /** Covers the copies that its host has announced since it began. */
   private record Session(long id, long beganNanos, long heardNanos) {}
 
   @GuardedBy("this")
   private final Map<Integer, Session> sessions = new HashMap<>();
 
-  /** Since when there may be replicas that no session covers; null: there are none. */
+  /** Since when there may be copies that no session covers; null: there are none. */
   @GuardedBy("this")
   private @Nullable Long uncoveredSince;
 
@@ -51,31 +51,31 @@ final class Tracker {
   }
 
   /** As {@code CacheCall.join}. */
-  synchronized List<CachedAt> join(CachedAt replica) {
-    List<Heard> all = chains.getOrDefault(replica.getInode(), List.of());
-    int earlier = replica.getNumber() == 0 ? all.size() : note(replica);
+  synchronized List<CachedAt> join(CachedAt copy) {
+    List<Heard> all = chains.getOrDefault(copy.getInode(), List.of());
+    int earlier = copy.getNumber() == 0 ? all.size() : note(copy);
     List<CachedAt> named = new ArrayList<>();
     for (int i = earlier - 1; i >= 0 && named.size() < MOST_NAMED; i--) {
-      named.add(all.get(i).replica);
+      named.add(all.get(i).copy);
     }
     return named;
   }
 
-  /** Returns the replica's place in the order. */
+  /** Returns the copy's place in the order. */
   @CanIgnoreReturnValue
-  synchronized int note(CachedAt replica) {
-    List<Heard> all = chains.computeIfAbsent(replica.getInode(), inode -> new ArrayList<>(2));
-    Heard heard = new Heard(replica, environment.nanos());
+  synchronized int note(CachedAt copy) {
+    List<Heard> all = chains.computeIfAbsent(copy.getInode(), inode -> new ArrayList<>(2));
+    Heard heard = new Heard(copy, environment.nanos());
     if (!isCovered(heard)) {
       onUncovered();
     }
     for (int i = 0; i < all.size(); i++) {
-      if (all.get(i).replica.equals(replica)) {
+      if (all.get(i).copy.equals(copy)) {
         all.set(i, heard);
         return i;
       }
     }
-    all.removeIf(one -> one.replica.getNode() == replica.getNode());
+    all.removeIf(one -> one.copy.getNode() == copy.getNode());
     all.add(heard);
     return all.size() - 1;
   }
@@ -94,7 +94,7 @@ final class Tracker {
       onUncovered();
     }
     list.getReplicasList().forEach(this::note);
-    list.getEvictedList().forEach(gone -> forget(gone.getInode(), one -> one.replica.equals(gone)));
+    list.getEvictedList().forEach(gone -> forget(gone.getInode(), one -> one.copy.equals(gone)));
     return same;
   }
 
@@ -104,7 +104,7 @@ final class Tracker {
     if (all != null) {
       synchronized (this) {
         for (Heard one : all) {
-          sessions.remove(one.replica.getNode());
+          sessions.remove(one.copy.getNode());
         }
         onUncovered();
       }
@@ -112,7 +112,7 @@ final class Tracker {
   }
 
   private synchronized boolean isCovered(Heard heard) {
-    Session session = sessions.get(heard.replica.getNode());
+    Session session = sessions.get(heard.copy.getNode());
     return session != null && heard.heardNanos - session.beganNanos >= 0;
   }
 
@@ -120,10 +120,10 @@ final class Tracker {
     uncoveredSince = Objects.requireNonNullElse(uncoveredSince, environment.nanos());
   }
 
-  /** Whether another host than this one may have a replica. */
+  /** Whether another host than this one may have a copy. */
   synchronized boolean knowsOther(InodeId file, NodeId host) {
     List<Heard> all = chains.get(file.value());
-    return all != null && all.stream().anyMatch(one -> one.replica.getNode() != host.value());
+    return all != null && all.stream().anyMatch(one -> one.copy.getNode() != host.value());
   }
 
   boolean isEmpty() {
@@ -147,8 +147,8 @@ final class Tracker {
   }
 
   /**
-   * Returns whether the replica is to be forgotten now. Otherwise sees to a later search, if it
-   * needs one.
+   * Returns whether the copy is to be forgotten now. Otherwise sees to a later search, if it needs
+   * one.
    */
   private boolean expire(Heard heard) {
     if (isCovered(heard)) {

@@ -1,17 +1,14 @@
 package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.data.SmallRead;
-import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
-import io.regionfs.posix.Memory;
 import io.regionfs.proto.CachedAt;
-import io.regionfs.rpc.Payload;
-import io.regionfs.store.CachedReplica;
 import io.regionfs.threads.Environment;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -25,12 +22,10 @@ import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The other {@linkplain PieceSource sources} of one sealed file, in their order. A peer that has
- * failed is not asked again. Safe for use by many threads.
+ * The {@linkplain PieceSource sources} of one sealed file, in their order. A peer that has failed
+ * is not asked again. Safe for use by many threads.
  */
 final class Upstream implements AutoCloseable {
-  /** Up to this size, a file comes whole with one call, and no memory is exposed for it. */
-  private static final int SMALL_BYTES = 256 << 10;
 
   /** After so many peers without the range, a source that is quick is asked. */
   private static final int MOST_ASKED_FOR_A_PIECE = 8;
@@ -44,13 +39,19 @@ final class Upstream implements AutoCloseable {
   private static final NodeId CHAIN = NodeId.NONE;
 
   private final Environment environment;
-  private final SealedFiles files;
+  private final FetchContext context;
   private final Peers peers;
   private final Attributes file;
   private final long number;
   private final long ticket;
   private final PieceSource.Last last;
   private final Lock joining;
+
+  /**
+   * In the order in which they are asked. A further tier of a keeper, such as a disk, belongs
+   * between the peers and the last source.
+   */
+  private final List<PieceSource> nearer = List.of(this::readAtTracker, this::readPeers);
 
   /** By the keeper of the pieces. */
   private final Map<NodeId, Candidates> candidates = new ConcurrentHashMap<>();
@@ -63,21 +64,37 @@ final class Upstream implements AutoCloseable {
    * @param number as in {@link Peers#join}
    * @param ticket of the prefetch that has asked for the file; 0: none has
    */
-  Upstream(SealedFiles files, Attributes file, long number, long ticket) {
-    this.environment = files.environment();
-    this.joining = environment.newLock();
-    this.ticket = ticket;
-    this.files = files;
-    this.peers = files.peers();
-    this.file = file;
-    this.number = number;
-    this.last =
-        file.hasOrigin() ? new OriginSource(files, file, ticket) : new HomeSource(files, file);
+  Upstream(FetchContext context, Attributes file, long number, long ticket) {
+    this(
+        context,
+        file,
+        number,
+        ticket,
+        file.hasOrigin()
+            ? new OriginSource(context, file, ticket, false)
+            : new HomeSource(context, file));
   }
 
-  /** Reads a range within one piece to the start of the buffer. */
-  void read(long offset, int length, TransferBuffer buffer) {
-    read(new Range(offset, length), buffer, false);
+  /** For an open file whose origin has changed. Its bytes must not be stored. */
+  static Upstream tolerant(FetchContext context, Attributes file) {
+    return new Upstream(context, file, 0, 0, new OriginSource(context, file, 0, true));
+  }
+
+  private Upstream(
+      FetchContext context, Attributes file, long number, long ticket, PieceSource.Last last) {
+    this.environment = context.environment();
+    this.joining = environment.newLock();
+    this.ticket = ticket;
+    this.context = context;
+    this.peers = context.peers();
+    this.file = file;
+    this.number = number;
+    this.last = last;
+  }
+
+  /** Reads a range within one piece. */
+  void read(Range range, PieceTarget target) {
+    read(range, target, false);
   }
 
   /**
@@ -86,33 +103,38 @@ final class Upstream implements AutoCloseable {
    * @param atLast whether that has sent the piece before, so that its request brings this one too
    */
   @CanIgnoreReturnValue
-  boolean read(Range range, TransferBuffer buffer, boolean atLast) {
+  boolean read(Range range, PieceTarget target, boolean atLast) {
     long start = environment.nanos();
-    if (isAllOfSmall(file, range.length()) && !candidates.containsKey(CHAIN)) {
-      try (Payload bytes = new Payload(range.length())) {
-        SmallRead read = last.joinAndRead(number, bytes);
-        if (read.arrived()) {
-          Memory.copy(bytes.address(), buffer.address(), range.length());
-          return true;
-        }
-        joined(read.holders());
+    for (PieceSource source : atLast ? List.<PieceSource>of() : nearer) {
+      if (source.read(range, target, start)) {
+        return false;
       }
     }
-    if (!atLast && readPeers(range, buffer, start)) {
-      return false;
-    }
     try {
-      boolean read = last.read(range, buffer, start);
-      files.cached().counts().sourceBytes().add(range.length());
+      boolean read = last.read(range, target, start);
+      context.cached().counts().sourceBytes().add(range.length());
       return read;
     } catch (FsException e) {
       if (e.errno() == Errno.EIO
           && findLastCopies(range)
-          && readPeers(range, buffer, environment.nanos())) {
+          && readPeers(range, target, environment.nanos())) {
         return false;
       }
       throw e;
     }
+  }
+
+  /** The call that would ask the tracker for peers can bring all of a small file. */
+  private boolean readAtTracker(Range range, PieceTarget target, long since) {
+    return PieceSource.isAllOfSmall(file, range)
+        && !candidates.containsKey(CHAIN)
+        && target.receive(
+            range.length(),
+            bytes -> {
+              SmallRead read = last.readAtTracker(number, bytes);
+              joined(read.holders());
+              return read.arrived();
+            });
   }
 
   /** How long ago this host, or one that it waits for, was reading the file's origin. */
@@ -123,7 +145,7 @@ final class Upstream implements AutoCloseable {
   }
 
   /**
-   * A lost file stays in whole replicas while no host can spare the memory to restore it. They wait
+   * A lost file stays in whole copies while no host can spare the memory to restore it. They wait
    * for nobody, so any link of a chain may ask them. Returns whether there are any.
    */
   private boolean findLastCopies(Range range) {
@@ -138,16 +160,14 @@ final class Upstream implements AutoCloseable {
     return !whole.isEmpty();
   }
 
-  private boolean readPeers(Range range, TransferBuffer buffer, long start) {
+  private boolean readPeers(Range range, PieceTarget target, long start) {
     int length = range.length();
-    int piece = CachedReplica.pieceAt(range.offset());
+    int piece = CachedCopy.pieceAt(range.offset());
     int left =
-        length == CachedReplica.lengthOf(file, piece)
-            ? MOST_ASKED_FOR_A_PIECE
-            : MOST_ASKED_FOR_LESS;
+        length == CachedCopy.lengthOf(file, piece) ? MOST_ASKED_FOR_A_PIECE : MOST_ASKED_FOR_LESS;
     for (PeerCopy peer : candidates(piece)) {
-      if (!peer.hasFailed() && peer.read(range, buffer, start)) {
-        files.cached().counts().peerBytes().add(length);
+      if (!peer.hasFailed() && peer.read(range, target, start)) {
+        context.cached().counts().peerBytes().add(length);
         return true;
       }
       if (!peer.hasFailed() && --left == 0 && last.isQuick()) {
@@ -161,25 +181,21 @@ final class Upstream implements AutoCloseable {
   @Nullable PeerCopy awaitPeer(int piece) {
     long start = environment.nanos();
     for (PeerCopy peer : candidates(piece)) {
-      if (!peer.hasFailed()
-          && peer.await(new Range(CachedReplica.startOf(piece), 1), ticket, start)) {
+      if (!peer.hasFailed() && peer.await(new Range(CachedCopy.startOf(piece), 1), ticket, start)) {
         return peer;
       }
     }
     return null;
   }
 
+  /** Whether another host has all of the file. No host begins a copy for this question. */
+  boolean isWholeAtPeer() {
+    return findLastCopies(new Range(0, 1));
+  }
+
   /** Whether a program has needed bytes that no peer had. */
   boolean hasReadOrigin() {
     return last instanceof OriginSource origin && origin.wasMissed();
-  }
-
-  static boolean isSmall(Attributes file) {
-    return file.size() <= SMALL_BYTES;
-  }
-
-  static boolean isAllOfSmall(Attributes file, int length) {
-    return length == file.size() && isSmall(file);
   }
 
   /** Unless there are none, these copies stand for the tracker's answer. */
@@ -191,12 +207,16 @@ final class Upstream implements AutoCloseable {
 
   private Candidates candidatesOf(List<CachedAt> named) {
     List<PeerCopy> all = new ArrayList<>();
+    NodeId asked =
+        file.hasOrigin() && file.isSmall() && number == 0 ? peers.keeperOf(file, 0) : NodeId.NONE;
     for (CachedAt copy : named) {
-      all.add(copies.computeIfAbsent(copy, key -> new PeerCopy(files, file, key)));
+      all.add(
+          copies.computeIfAbsent(
+              copy, key -> new PeerCopy(context, file, key, key.getNode() == asked.value())));
     }
     if (number == 0 && all.size() > 1) { // otherwise all readers would ask the same peer
       Collections.rotate(all, environment.random().nextInt(all.size()));
-      if (isSmall(file)) { // its keeper gets it, because the next reader asks only there
+      if (file.isSmall()) { // its keeper gets it, because the next reader asks only there
         NodeId tracker = peers.trackerOf(file, peers.living());
         all.sort(Comparator.comparing(peer -> !peer.isAt(tracker)));
       }
@@ -216,7 +236,7 @@ final class Upstream implements AutoCloseable {
     try {
       joining.lockInterruptibly();
     } catch (InterruptedException e) {
-      throw SealedFiles.interrupted(file.inode(), e);
+      throw FetchPool.interrupted(file.inode(), e);
     }
     try {
       known = candidates.get(keeper);

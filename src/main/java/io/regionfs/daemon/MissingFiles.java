@@ -47,7 +47,7 @@ record MissingFiles(Metadata metadata, RpcTransport transport) {
 
   /**
    * Users remove what this returns. So a file is left out if it has moved since it was listed, is
-   * just being created, or is restored from a cached replica.
+   * just being created, or is restored from a cached copy.
    */
   private List<Long> lost(RpcClient client, ClusterNode host, List<Long> files)
       throws RpcException, InterruptedException {
@@ -80,7 +80,7 @@ record MissingFiles(Metadata metadata, RpcTransport transport) {
     return lost;
   }
 
-  /** Those sealed files that another host takes over from its cached replica, or just has. */
+  /** Those sealed files that another host takes over from its cached copy, or just has. */
   private Set<Long> restored(Set<Long> sealed, ClusterNode former) throws InterruptedException {
     Set<Long> restored = new HashSet<>();
     if (sealed.isEmpty()) {

@@ -201,7 +201,7 @@ public final class Node implements ServingProcess {
             state.isNew());
     core = new NodeCore(session, dispatcher, setup);
     LentMemory lent = core.openMemory(records, directory.base());
-    lent.cached().watch().follow(MemoryWatch::measureHost);
+    lent.spare().watch().follow(MemoryWatch::measureHost);
     lifetimes.add("fate of the memory", () -> settle(directory, lent, state));
     core.openHome(succession);
     NodeRestarts next =
@@ -210,7 +210,7 @@ public final class Node implements ServingProcess {
       restarts = lifetimes.add("restarts", next);
     }
     RegionFileSystem fileSystem = core.openFiles(directory.passThroughRefusal().isEmpty());
-    fileSystem.twins().giveWayBy(lent.cached().watch());
+    fileSystem.twins().giveWayBy(lent.spare().watch());
     CacheControl caches = core.openCaches(options.mountPoint(), secret, ReadableBucket.Clients.S3);
     if (!mounts) {
       core.resume(lent.stillUsed());
@@ -229,6 +229,7 @@ public final class Node implements ServingProcess {
             ports,
             directory,
             lent,
+            core.cached(),
             home.replicator(),
             home.calls(),
             core.remote().traffic(),

@@ -91,6 +91,7 @@ record NodeAdministration(
             new NodeActivity(
                 parts.mount(),
                 parts.lent(),
+                parts.cached(),
                 parts.replicator(),
                 parts.traffic(),
                 parts.originFiles()::allCounts,

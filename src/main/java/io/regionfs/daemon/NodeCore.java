@@ -3,8 +3,10 @@ package io.regionfs.daemon;
 import io.regionfs.admin.CommandException;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.bucket.ReadableBucket;
+import io.regionfs.cache.CacheHost;
 import io.regionfs.cache.OriginFiles;
 import io.regionfs.cache.SealedFiles;
+import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
@@ -109,6 +111,7 @@ public final class NodeCore {
   private final RemoteRegions remote;
   private final CompletableFuture<String> replacement = new CompletableFuture<>();
   private @Nullable LentMemory lent;
+  private @Nullable CachedCopies cached;
   private @Nullable Home home;
   private @Nullable RegionFileSystem fileSystem;
   private @Nullable CacheControl caches;
@@ -141,6 +144,7 @@ public final class NodeCore {
         lifetimes.add(
             "lent memory",
             LentMemory.open(environment, setup.memory, fabric, setup.address, remote::newBuffer));
+    cached = new CachedCopies(lent.spare());
     if (setup.isNew) { // files that come here may have numbers that were given out earlier
       lent.directory().coverInodesAfter(0);
     }
@@ -187,10 +191,11 @@ public final class NodeCore {
         lifetimes.add(
             "sealed files",
             new SealedFiles(
-                new SealedFiles.Host(
+                new CacheHost(
                     self,
                     metadata,
                     lent,
+                    cached(),
                     replicator,
                     regions,
                     peers,
@@ -317,7 +322,7 @@ public final class NodeCore {
                   changes,
                   setup.key,
                   files::counts,
-                  files::read,
+                  home().sealed::read,
                   buckets));
       home().origins.connect(session.node(), service);
       dispatcher.connectOrigins(service);
@@ -346,6 +351,10 @@ public final class NodeCore {
 
   RemoteRegions remote() {
     return remote;
+  }
+
+  public CachedCopies cached() {
+    return Objects.requireNonNull(cached);
   }
 
   public LentMemory lent() {

@@ -2,6 +2,7 @@ package io.regionfs.daemon;
 
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.cache.OriginFiles;
+import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.client.Session;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
@@ -20,6 +21,7 @@ record NodeParts(
     Ports ports,
     LentDirectory directory,
     LentMemory lent,
+    CachedCopies cached,
     Replicator replicator,
     HomeHandler home,
     RemoteTraffic traffic,

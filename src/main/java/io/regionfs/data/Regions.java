@@ -83,8 +83,8 @@ public interface Regions extends AutoCloseable {
   }
 
   /**
-   * Tells a host that a sealed file seems lost. Returns whether the host has a whole cached replica
-   * of it, and so is going to become its home.
+   * Tells a host that a sealed file seems lost. Returns whether the host has a whole cached copy of
+   * it, and so is going to become its home.
    */
   default boolean askToRestore(InodeId inode, NodeId host) {
     return false;

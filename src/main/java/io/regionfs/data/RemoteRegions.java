@@ -11,7 +11,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
-import io.regionfs.posix.Memory;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.AskLoad;
 import io.regionfs.proto.BeginPart;
@@ -282,24 +281,15 @@ public final class RemoteRegions implements Regions {
   }
 
   /**
-   * Reads all of a small file from a host's cached replica. False if it cannot send them now.
+   * Reads all of a small file from a host's cached copy. False if it cannot send them now.
    *
    * @param bytes as large as the file; null: only asks whether the host has it, unless {@linkplain
    *     KnownCopies that is known}
+   * @param mayWait as in {@link ReadFiles}
    */
-  public boolean readSmallCached(InodeId file, NodeId host, @Nullable Payload bytes) {
-    return smallFiles.readCached(file, host, bytes);
-  }
-
-  /** The same to an address. */
-  public boolean readSmallCached(Attributes file, NodeId host, long address) {
-    try (Payload bytes = new Payload((int) file.size())) {
-      boolean arrived = readSmallCached(file.inode(), host, bytes);
-      if (arrived) {
-        Memory.copy(bytes.address(), address, file.size());
-      }
-      return arrived;
-    }
+  public boolean readSmallCached(
+      InodeId file, NodeId host, @Nullable Payload bytes, boolean mayWait) {
+    return smallFiles.readCached(file, host, bytes, mayWait);
   }
 
   /**
@@ -316,13 +306,13 @@ public final class RemoteRegions implements Regions {
         > 0;
   }
 
-  /** Makes a call about cached replicas once, if the host can be reached. */
+  /** Makes a call about cached copies once, if the host can be reached. */
   public void tellCache(NodeId host, CacheCall.Builder ask) {
     HomeCall call = HomeCall.newBuilder().setCache(ask).build();
     caller.tell(host, call);
   }
 
-  /** Repeats a call about cached replicas until a host answers it. */
+  /** Repeats a call about cached copies until a host answers it. */
   public CacheReply askCache(NodeId host, CacheCall.Builder call) {
     return ask(host, HomeCall.newBuilder().setCache(call).build()).getCache();
   }

@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * LOCATING  -> next attempt  the primary is alive, or a backup has taken over
  *           -> LOST          the primary is dead, and no backup is in sync or none takes over in 30 s;
  *                            or it has refused four times under the service's layout
- * LOST      -> next attempt  the file is sealed, and a host restores it from its cached replica
+ * LOST      -> next attempt  the file is sealed, and a host restores it from its cached copy
  *           -> failed        otherwise
  * </pre>
  *
@@ -135,7 +135,7 @@ final class Retry {
 
   /**
    * A part of a sealed file seems lost. Returns the layout for another attempt as long as a host
-   * wants to restore the file from its cached replica. The part's own host may come back, too.
+   * wants to restore the file from its cached copy. The part's own host may come back, too.
    */
   private Layout awaitRestore(Layout known, FsException failure) {
     boolean restoring = metadata.recentNodes().stream().anyMatch(this::askToRestore);

@@ -64,8 +64,9 @@ final class SmallFileCalls {
   }
 
   /** See {@link RemoteRegions#readSmallCached}. */
-  boolean readCached(InodeId file, NodeId host, @Nullable Payload bytes) {
-    ReadFiles.Builder ask = ReadFiles.newBuilder().addInodes(file.value()).setCached(true);
+  boolean readCached(InodeId file, NodeId host, @Nullable Payload bytes, boolean mayWait) {
+    ReadFiles.Builder ask =
+        ReadFiles.newBuilder().addInodes(file.value()).setCached(true).setMayWait(mayWait);
     return (bytes == null && copies.isKnown(file, host, homes.environment().nanos()))
         || read(host, ask, bytes).arrived();
   }

@@ -1,5 +1,6 @@
 package io.regionfs.dataserver;
 
+import io.regionfs.cache.CacheCalls;
 import io.regionfs.data.AppendQuery;
 import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.Extension;
@@ -9,6 +10,7 @@ import io.regionfs.data.PageRuns;
 import io.regionfs.data.Regions;
 import io.regionfs.data.WriteLeases;
 import io.regionfs.meta.Messages;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Block;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
@@ -59,7 +61,6 @@ import io.regionfs.verbs.Access;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -71,9 +72,6 @@ final class DataCalls {
 
   private static final long MOST_EXPOSED_BYTES = 64 * MappedChunk.BYTES;
 
-  /** Copying so many bytes takes no longer than waking another thread for it. */
-  private static final long QUICK_READ_BYTES = 256 << 10;
-
   /** A call drops no further file after this time, so that it keeps its deadline. */
   private static final long DROPPING_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -82,16 +80,14 @@ final class DataCalls {
 
   private final @Nullable WriteLeases leases;
 
+  /** Null: this host keeps no cached copies. */
+  private volatile @Nullable CacheCalls cache;
+
   /**
    * @param others the regions of other homes; the caller closes them
    * @param leases that other homes have given this host; null: it takes none
    */
-  /** As {@link FileBytesList#getCacheEpoch}. It begins beyond those of earlier processes. */
-  private final AtomicLong cacheEpoch;
-
   DataCalls(LentMemory memory, Regions others, @Nullable WriteLeases leases) {
-    this.cacheEpoch = new AtomicLong(memory.environment().timeOfDay().toEpochMilli() << 20);
-    memory.cached().whenEvicted(replica -> cacheEpoch.incrementAndGet());
     this.leases = leases;
     this.memory = memory;
     this.copies = new RangeCopies(memory, others);
@@ -124,19 +120,25 @@ final class DataCalls {
       return false;
     }
     InodeId inode = new InodeId(ask.getInodes(0));
+    CacheCalls known = cache;
     LentRegion region =
-        ask.getCached() ? memory.cached().findWhole(inode) : memory.findOrNull(inode);
+        ask.getCached() && known != null ? known.findWhole(inode) : memory.findOrNull(inode);
     return region != null
         && !region.isBusy()
-        && (ask.getWithoutBytes() || region.slot().size() <= QUICK_READ_BYTES);
+        && (ask.getWithoutBytes() || region.slot().size() <= Attributes.SMALL_BYTES);
+  }
+
+  void readCachedBy(CacheCalls now) {
+    cache = now;
   }
 
   Reply readFiles(ReadFiles ask, RpcResponder responder) {
-    long epoch = ask.getCached() ? cacheEpoch.get() : 0; // before the copies are found
+    if (!ask.getCached()) {
+      return HomeReplies.files(SmallFileReplies.answer(ask, responder, memory::findOrNull));
+    }
+    CacheCalls known = cache;
     return HomeReplies.files(
-        SmallFileReplies.answer(
-                ask, responder, ask.getCached() ? memory.cached()::useWhole : memory::findOrNull)
-            .setCacheEpoch(epoch));
+        known == null ? FileBytesList.newBuilder() : known.readFiles(ask, responder));
   }
 
   private boolean canAppendAtOnce(HomeCall call) {
@@ -157,7 +159,7 @@ final class DataCalls {
   }
 
   private @Nullable LentRegion findCopyOrNull(InodeId inode, long number) {
-    LentRegion cached = memory.cached().region(inode, number);
+    LentRegion cached = memory.spare().find(inode, number);
     BackupReplicas.Held held = memory.heldCopies().all().get(inode);
     return cached != null || held == null ? cached : held.region();
   }
@@ -272,13 +274,13 @@ final class DataCalls {
     }
   }
 
-  /** The region, or the backup or cached replica of it that the call names. */
+  /** The region, or the backup or cached copy of it that the call names. */
   private LentRegion find(HomeCall call) {
     InodeId inode = new InodeId(call.getInode());
     if (call.getCopy() == 0) {
       return memory.find(inode);
     }
-    LentRegion cached = memory.cached().region(inode, call.getCopy());
+    LentRegion cached = memory.spare().find(inode, call.getCopy());
     return cached != null ? cached : memory.heldCopies().find(inode, call.getCopy());
   }
 

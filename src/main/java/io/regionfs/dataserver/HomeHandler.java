@@ -65,7 +65,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private final RunningChanges changes = new RunningChanges();
   private final Map<HomeCall.CallCase, LongAdder> counts = new EnumMap<>(HomeCall.CallCase.class);
 
-  /** Null: this host keeps no cached replicas. */
+  /** Null: this host keeps no cached copies. */
   private volatile @Nullable CacheCalls cache;
 
   private volatile MappedFiles mapped = MappedFiles.NONE;
@@ -116,6 +116,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   /** To be called before the first call arrives. */
   public void answerCacheBy(CacheCalls now) {
     cache = now;
+    calls.readCachedBy(now);
   }
 
   /** Sets what commits this node's removals and frees its dead files. The task may wait. */
@@ -167,6 +168,13 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     }
     if (call.hasBorrow()) {
       answerBorrower(call, responder);
+      return;
+    }
+    CacheCalls known = cache;
+    CompletableFuture<?> loaded =
+        known != null && call.hasReadFiles() ? known.loadFor(call.getReadFiles()) : null;
+    if (loaded != null) {
+      var unused = loaded.whenComplete((done, e) -> dispatch(request, responder));
       return;
     }
     // A write-back may itself be waiting for a backup or a move.

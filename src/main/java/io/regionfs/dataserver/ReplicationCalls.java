@@ -40,7 +40,7 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
     switch (call.getCallCase()) {
       case KEEP_COPIES -> replication.get().keep(inode, call.getKeepCopies());
       case MAKE_COPY -> {
-        memory.cached().requireSpare(call.getFillBytes());
+        memory.spare().require(call.getFillBytes());
         replication
             .get()
             .incoming()

@@ -27,9 +27,9 @@ import org.slf4j.LoggerFactory;
  * The region of one open inode, if it has one. The node that begins the first write session of a
  * file makes its region. A node that only reads attaches the region when it needs it.
  *
- * <p>At its home, or from a cached replica, the region may be passed through to the kernel. The
- * kernel refuses to open the same inode both ways at a time, so this is decided once, until nobody
- * has the inode open.
+ * <p>At its home, or from a cached copy, the region may be passed through to the kernel. The kernel
+ * refuses to open the same inode both ways at a time, so this is decided once, until nobody has the
+ * inode open.
  *
  * <p>Guarded by the lock of the {@link OpenInode} it belongs to. Needing no lock: {@link #region},
  * {@link #isPassed}, {@link #readByKernelAt}, {@link #refusedMemory}, {@link #end}, and the

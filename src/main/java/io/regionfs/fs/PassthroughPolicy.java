@@ -114,7 +114,7 @@ final class PassthroughPolicy {
     return wanted && !onlySealed && usable && home.equals(self) && !(write && full);
   }
 
-  /** A sealed file may have a cached replica here, whatever its home is. */
+  /** A sealed file may have a cached copy here, whatever its home is. */
   boolean allowsSealed(Attributes file) {
     return wanted && usable && (file.size() > PAGE_CACHED_BYTES || isHomeOf(file));
   }

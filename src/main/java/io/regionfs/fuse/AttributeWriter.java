@@ -21,7 +21,6 @@ final class AttributeWriter {
   /** If it were larger, the standard I/O of some languages would read far too much. */
   private static final int PREFERRED_IO_BYTES = 128 << 10;
 
-  private static final int SMALL_FILE_BYTES = 256 << 10;
   private static final int WHOLE_FILE_IO_BYTES = 1 << 20;
 
   private AttributeWriter() {}
@@ -124,7 +123,7 @@ final class AttributeWriter {
    * close, and fault them in again for the next file.
    */
   private static int preferredIoBytes(Attributes attributes) {
-    boolean small = attributes.type() == FileType.FILE && attributes.size() <= SMALL_FILE_BYTES;
+    boolean small = attributes.type() == FileType.FILE && attributes.isSmall();
     return small && attributes.isSealed() ? WHOLE_FILE_IO_BYTES : PREFERRED_IO_BYTES;
   }
 

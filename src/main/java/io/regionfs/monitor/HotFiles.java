@@ -68,7 +68,7 @@ record HotFiles(ClusterActivity cluster, KnownPeers peers) {
     return stored;
   }
 
-  /** Asks the hosts that have any cached replica. */
+  /** Asks the hosts that have any cached copy. */
   private Map<Long, List<String>> cachedAt(
       List<Attributes> files, List<ClusterActivity.Host> hosts) {
     List<Long> sealed =

@@ -9,6 +9,9 @@ import org.jspecify.annotations.Nullable;
  * uses this.
  */
 public final class Payload implements AutoCloseable {
+  /** Most payloads fit into so much, and the others get the most that a call can carry. */
+  public static final int SHORT_BYTES = 256 << 10;
+
   private final int capacity;
   private long address;
   private @Nullable Runnable free;
@@ -21,6 +24,11 @@ public final class Payload implements AutoCloseable {
       throw new IllegalArgumentException("a payload of " + capacity + " bytes");
     }
     this.capacity = capacity;
+  }
+
+  /** How much memory a transport sets aside for a payload of this length. */
+  public static int roomFor(int length) {
+    return length <= SHORT_BYTES ? SHORT_BYTES : RpcTransport.MAX_CALL_BYTES;
   }
 
   public int capacity() {

@@ -44,7 +44,7 @@ final class Budget {
     spareCheck = now;
   }
 
-  /** As {@link CachedReplicas#requireSpare}. */
+  /** As {@link SpareRegions#require}. */
   void requireSpare(long bytes) {
     spareCheck.accept(bytes);
   }

@@ -10,7 +10,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Where cached replicas lie. They are regions with files and slots of their own, so nothing that
+ * Where cached copies lie. They are regions with files and slots of their own, so nothing that
  * looks after lent memory sees them: no recovery, checkpoint or quota.
  *
  * <p>They are not in the tmpfs of the regions. The kernel writes there by passthrough, and would

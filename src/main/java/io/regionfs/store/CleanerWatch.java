@@ -106,7 +106,7 @@ public final class CleanerWatch implements AutoCloseable {
     return List.of(
         memory.regions().stream(),
         memory.heldCopies().all().values().stream().map(BackupReplicas.Held::region),
-        memory.cached().all().stream().map(replica -> replica.region));
+        memory.spare().regions());
   }
 
   private void probe() {

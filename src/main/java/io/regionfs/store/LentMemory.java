@@ -94,7 +94,7 @@ public final class LentMemory implements Regions {
 
   private final BackupReplicas held;
   private final RunningRemovals removals = new RunningRemovals();
-  private final CachedReplicas cached;
+  private final SpareRegions spare;
   private final CleanerWatch cleaners;
 
   /** The layout versions in which the latest regions have left this host, the oldest first. */
@@ -135,7 +135,7 @@ public final class LentMemory implements Regions {
       MemoryDirectory directory,
       SlotTable slots,
       RegionContext host,
-      CachedReplicas cached,
+      SpareRegions spare,
       Fabric fabric,
       IntFunction<TransferBuffer> buffers) {
     this.environment = host.environment();
@@ -143,7 +143,7 @@ public final class LentMemory implements Regions {
     this.slots = slots;
     this.host = host;
     this.loopback = host.loopback();
-    this.cached = cached;
+    this.spare = spare;
     this.staging = new Staging(environment, fabric, Access.REMOTE_WRITE);
     this.buffers = buffers;
     this.generation = environment.random().nextLong();
@@ -194,8 +194,8 @@ public final class LentMemory implements Regions {
               fabric.limits().atomics(),
               loopback,
               new LingeringMappings(environment));
-      CachedReplicas cached = new CachedReplicas(options, fabric, host);
-      LentMemory memory = new LentMemory(directory, slots, host, cached, fabric, buffers);
+      SpareRegions spare = new SpareRegions(options, fabric, host);
+      LentMemory memory = new LentMemory(directory, slots, host, spare, fabric, buffers);
       memory.recover(options.files());
       files.watchBy(memory.cleaners);
       if (options.hugePages()) {
@@ -358,7 +358,7 @@ public final class LentMemory implements Regions {
   public SlotTable.Place slotPlace(LentRegion region, Access access) {
     RegionSlot slot = region.slot();
     return access != Access.REMOTE_WRITE
-        ? Objects.requireNonNullElse(cached.slotsOf(region), slots).readable(slot, access)
+        ? Objects.requireNonNullElse(spare.slotsOf(region), slots).readable(slot, access)
         : new SlotTable.Place(slot.remoteAddress(), slot.remoteKey());
   }
 
@@ -525,8 +525,8 @@ public final class LentMemory implements Regions {
         });
   }
 
-  public CachedReplicas cached() {
-    return cached;
+  public SpareRegions spare() {
+    return spare;
   }
 
   /** Runs a task that gives a region the bytes of its file's other parts. No quota refuses them. */
@@ -643,11 +643,11 @@ public final class LentMemory implements Regions {
     return regions.values();
   }
 
-  /** Ends regions, backups and cached replicas whose files were removed. Returns how many. */
+  /** Ends regions, backups and cached copies whose files were removed. Returns how many. */
   int giveUp(List<LentRegion> lost) {
     int count = 0;
     for (LentRegion region : lost) {
-      count += cached.giveUp(region) || held.underLock(() -> giveUp(region)) ? 1 : 0;
+      count += spare.giveUp(region) || held.underLock(() -> giveUp(region)) ? 1 : 0;
     }
     Replication now = replication;
     if (now != null && count > 0) {
@@ -869,9 +869,9 @@ public final class LentMemory implements Regions {
     return host.budget().hasDirectRegions();
   }
 
-  /** The memory that new files cannot get: that of regions, backups and held cached replicas. */
+  /** The memory that new files cannot get: that of regions, backups and held cached copies. */
   public long takenBytes() {
-    return host.budget().usedBytes() + cached.heldBytes();
+    return host.budget().usedBytes() + spare.heldBytes();
   }
 
   /** While this host is being drained, new files and files that move go to other hosts. */
@@ -936,7 +936,7 @@ public final class LentMemory implements Regions {
     host.leftMappings().close();
     regions.values().forEach(LentRegion::leave);
     held.close();
-    cached.close();
+    spare.close();
     regions.clear();
     loopback.close();
     staging.close();

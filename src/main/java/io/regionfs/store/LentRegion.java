@@ -56,7 +56,7 @@ public final class LentRegion {
   private final LayoutFence layoutFence;
   private final RegionReaders readers = new RegionReaders();
 
-  /** Null unless this is a cached replica. */
+  /** Null unless this is a cached copy. */
   private volatile @Nullable PieceMemory pieces;
 
   private volatile boolean givenUp;
@@ -223,7 +223,7 @@ public final class LentRegion {
     }
     try {
       long size = slot.size();
-      // The only direct copies are cached replicas, which no program writes.
+      // The only direct copies are cached copies, which no program writes.
       if ((lentSlot.direct() != null && slot.state() != Slot.IS_COPY)
           || size > most
           || (size > 0 && memory.hasNoFile())
@@ -257,7 +257,7 @@ public final class LentRegion {
             });
   }
 
-  /** For the region of a cached replica, before other threads know it. */
+  /** For the region of a cached copy, before other threads know it. */
   PieceMemory keepPieces(Fabric fabric) {
     PieceMemory made = new PieceMemory(slot, memory, lock, fabric);
     pieces = made;
@@ -266,13 +266,13 @@ public final class LentRegion {
 
   /**
    * A repair, move or restore fills the region. Until it holds so many bytes, each allocation needs
-   * {@linkplain CachedReplicas#requireSpare spare memory}.
+   * {@linkplain SpareRegions#require spare memory}.
    */
   public void fillFromSpare(long bytes) {
     memory.fillFromSpare(bytes);
   }
 
-  /** Gives this empty region the file of a whole cached replica, by a hard link. */
+  /** Gives this empty region the file of a whole cached copy, by a hard link. */
   void link(LentRegion replica) {
     lock.exclusiveToWrite();
     try {
@@ -296,7 +296,7 @@ public final class LentRegion {
     givenUp = true;
   }
 
-  /** Reads a range within a cached replica, without mapping it. */
+  /** Reads a range within a cached copy, without mapping it. */
   void readUnmapped(long offset, int length, long address) {
     lock.shared();
     try {
@@ -573,7 +573,7 @@ public final class LentRegion {
    * limits the memory of the file, because the kernel would not ask for an allowance, and if the
    * file should have copies, because the kernel would not change them.
    */
-  @Nullable BackingFile passThrough() {
+  public @Nullable BackingFile passThrough() {
     if (!mayPassThrough()) {
       return null;
     }

@@ -36,7 +36,7 @@ public record MappingBudget(int mappings) {
     return mappings / 6;
   }
 
-  /** The same for cached replicas. They are few, because the kernel reads most of those itself. */
+  /** The same for cached copies. They are few, because the kernel reads most of those itself. */
   int cachedChunks() {
     return Math.min(1024, chunks());
   }

@@ -55,7 +55,7 @@ public final class MemoryDirectory implements AutoCloseable {
    */
   public static final String OWN_FILES = "bytes";
 
-  /** Name of the directory for cached replicas, if the node cannot mount a tmpfs for them. */
+  /** Name of the directory for cached copies, if the node cannot mount a tmpfs for them. */
   public static final String CACHED = "cached";
 
   private final Path path;
@@ -286,7 +286,7 @@ public final class MemoryDirectory implements AutoCloseable {
     return true;
   }
 
-  /** Deletes a directory of cached replicas, if there is one. Anything else in it stays. */
+  /** Deletes a directory of cached copies, if there is one. Anything else in it stays. */
   static void deleteCached(Path directory) throws IOException {
     if (Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
       deleteRegions(directory);

@@ -1,6 +1,6 @@
 package io.regionfs.store;
 
-import static io.regionfs.store.CachedReplica.PIECE_BYTES;
+import static io.regionfs.store.SpareRegion.PIECE_BYTES;
 
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
@@ -10,9 +10,9 @@ import io.regionfs.verbs.Fabric;
 import java.util.function.Consumer;
 
 /**
- * The memory of a cached replica. A hole is a missing piece here, and no zeros. So whenever the
- * region's lock is free, each page in its set has the file's bytes, and no other host is told of a
- * hole. That keeps the reads of peers right whatever is evicted meanwhile.
+ * The memory of a {@link SpareRegion}. A hole is a missing piece here, and no zeros. So whenever
+ * the region's lock is free, each page in its set has the file's bytes, and no other host is told
+ * of a hole. That keeps the reads of peers right whatever is evicted meanwhile.
  */
 final class PieceMemory {
   private final RegionSlot slot;
@@ -38,12 +38,12 @@ final class PieceMemory {
    * @param buffers lends a buffer for the other cases
    */
   void fill(
-      CachedPiece piece,
+      SpareRegion.Piece piece,
       Consumer<TransferBuffer> source,
       Consumer<Consumer<TransferBuffer>> buffers) {
-    long offset = CachedReplica.startOf(piece.index);
-    int length = piece.replica.lengthOf(piece.index);
-    if (piece.replica.file().size() < PIECE_BYTES) { // a mapping would cost more
+    long offset = piece.offset();
+    int length = piece.length();
+    if (!piece.isMapped()) {
       buffers.accept(
           source.andThen(
               all -> store(piece, () -> memory.write(0, length, new MemorySource(all.address())))));
@@ -64,7 +64,7 @@ final class PieceMemory {
         buffers.accept(source.andThen(buffer -> memory.fill(fd, offset, buffer.address(), length)));
       }
     } catch (RuntimeException | Error e) {
-      memory.cancelFill(fd, offset, (int) piece.bytes());
+      memory.cancelFill(fd, offset, (int) Pages.up(piece.length()));
       throw e;
     } finally {
       LibC.INSTANCE.close(fd);
@@ -72,15 +72,15 @@ final class PieceMemory {
     store(piece, () -> memory.endFill(offset, offset + length));
   }
 
-  private void store(CachedPiece piece, Runnable addPages) {
-    long offset = CachedReplica.startOf(piece.index);
+  private void store(SpareRegion.Piece piece, Runnable addPages) {
+    long offset = piece.offset();
     lock.exclusiveToWrite();
     try {
       addPages.run();
       if (piece.isAwaited()) {
-        slot.growTo(offset + piece.replica.lengthOf(piece.index));
+        slot.growTo(offset + piece.length());
       } else { // an eviction has freed only what was there by then
-        memory.free(offset, offset + piece.bytes());
+        memory.free(offset, offset + Pages.up(piece.length()));
       }
     } finally {
       lock.unlockExclusive();

@@ -150,7 +150,7 @@ public final class SlotTable implements AutoCloseable {
     return occupyAs(inode, Slot.ALONE, 0, now);
   }
 
-  /** As {@link #occupy}, for a backup or a cached replica. */
+  /** As {@link #occupy}, for a backup or a cached copy. */
   RegionSlot occupyForCopy(InodeId inode, long copyNumber, Instant now) {
     return occupyAs(inode, Slot.IS_COPY, copyNumber, now);
   }

@@ -36,6 +36,8 @@ public final class SmallFileReplies {
     FileBytesList.Builder reply = FileBytesList.newBuilder();
     List<Found> files = new ArrayList<>(ask.getInodesCount());
     int bytes = 0;
+    // A single file may fill a whole payload, which then has to carry it.
+    boolean single = ask.getInodesCount() == 1;
     for (int i = 0; i < ask.getInodesCount(); i++) {
       long inode = ask.getInodes(i);
       LentRegion region = regions.apply(new InodeId(inode));
@@ -43,12 +45,16 @@ public final class SmallFileReplies {
       int envelope = ENVELOPE_BYTES + (files.size() + 1) * ENTRY_BYTES;
       if (region != null && ask.getWithoutBytes()) {
         reply.addFilesBuilder().setInode(inode);
-      } else if (region != null && length <= RpcTransport.MAX_CALL_BYTES - envelope - bytes) {
+      } else if (region != null
+          && length <= RpcTransport.MAX_CALL_BYTES - (single ? 0 : envelope) - bytes) {
         files.add(new Found(inode, region, (int) length));
         bytes += (int) length;
       }
     }
     long payload = responder.attachPayload(bytes);
+    if (payload == 0 && bytes > RpcTransport.MAX_CALL_BYTES - ENVELOPE_BYTES - ENTRY_BYTES) {
+      return reply;
+    }
     long start = payload != 0 ? payload : Memory.allocate(Math.max(1, bytes));
     long address = start;
     try {

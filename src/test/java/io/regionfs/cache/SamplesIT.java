@@ -79,7 +79,7 @@ class SamplesIT extends SharedCluster {
   void onlySmallSealedFilesAskToBeReadAtOnce() throws Exception {
     String blockSizes =
         """
-        cd "$0"; echo x >open; head -c 300000 /dev/zero >sealed/large
+        cd "$0"; echo x >open; head -c 1048577 /dev/zero >sealed/large
         stat -c %o sealed/0 cache/0 sealed/large open sealed
         """;
     assertThat(cluster.exec(2, "sh", "-ec", blockSizes, cluster.mnt(2)).succeeded().out().lines())

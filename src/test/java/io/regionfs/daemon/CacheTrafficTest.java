@@ -5,14 +5,14 @@ import static io.regionfs.daemon.ModelFile.O_RDONLY;
 import static io.regionfs.daemon.ModelFiles.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.cache.copies.CacheStatus;
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
-import io.regionfs.store.CacheStatus;
-import io.regionfs.store.CachedReplica;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("slow")
 class CacheTrafficTest {
   private static final int KIB = 1 << 10;
-  private static final int PIECE = CachedReplica.PIECE_BYTES;
+  private static final int PIECE = CachedCopy.PIECE_BYTES;
   private static final int HOST_BYTES = 8 * MIB;
 
   @TempDir private Path origin;
@@ -154,14 +154,12 @@ class CacheTrafficTest {
   }
 
   private static long fetchedBy(NodeHost host) {
-    CacheStatus status = host.lent().cached().status();
+    CacheStatus status = host.cached().status();
     return status.peerBytes() + status.sourceBytes();
   }
 
   private long fromSources() {
-    return cluster.running().stream()
-        .mapToLong(host -> host.lent().cached().status().sourceBytes())
-        .sum();
+    return cluster.running().stream().mapToLong(host -> host.cached().status().sourceBytes()).sum();
   }
 
   private long bound(NodeHost reader) {
@@ -182,7 +180,7 @@ class CacheTrafficTest {
                       for (int i = 0; i < 60; i++) {
                         step(reader, pattern);
                         assertThat(fetchedBy(reader)).isLessThanOrEqualTo(bound(reader));
-                        assertThat(reader.lent().cached().status().bytes())
+                        assertThat(reader.cached().status().bytes())
                             .isLessThanOrEqualTo(HOST_BYTES);
                       }
                     })
@@ -267,7 +265,7 @@ class CacheTrafficTest {
         read(host(1), file, shard, at, MIB);
       }
     }
-    assertThat(host(1).lent().cached().status().sourceBytes()).isEqualTo(PIECE);
+    assertThat(host(1).cached().status().sourceBytes()).isEqualTo(PIECE);
   }
 
   @ParameterizedTest
@@ -298,8 +296,8 @@ class CacheTrafficTest {
     shards.forEach(shard -> readAll(host(2), shard));
 
     for (NodeHost host : cluster.running()) {
-      host.lent().cached().all().forEach(host.lent().cached()::evict);
-      assertThat(host.lent().cached().status().bytes()).isZero();
+      host.cached().all().forEach(host.cached()::evict);
+      assertThat(host.cached().status().bytes()).isZero();
     }
   }
 

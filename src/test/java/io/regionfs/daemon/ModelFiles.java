@@ -6,13 +6,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.simulation.NodeHost;
-import io.regionfs.store.CachedReplica;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -61,7 +61,7 @@ final class ModelFiles {
   }
 
   static boolean hasWhole(NodeHost host, ModelFile file) {
-    CachedReplica replica = host.lent().cached().find(file.inode);
+    CachedCopy replica = host.cached().find(file.inode);
     return replica != null && replica.isWhole();
   }
 

@@ -92,9 +92,9 @@ class OriginCacheTest {
 
     assertThat(operator.prefetch(second, inodes, MIB)).containsOnly(whole);
 
-    assertThat(second.lent().cached().all()).hasSameSizeAs(files);
-    assertThat(first.lent().cached().all()).isEmpty();
-    assertThat(third.lent().cached().all()).isEmpty();
+    assertThat(second.cached().all()).hasSameSizeAs(files);
+    assertThat(first.cached().all()).isEmpty();
+    assertThat(third.cached().all()).isEmpty();
     assertThat(operator.prefetch(first, inodes, MIB)).containsOnly(whole);
     for (int i = 0; i < files.size(); i++) {
       assertThat(cache.read(first, "f" + i)).isEqualTo(files.get(i));
@@ -139,7 +139,7 @@ class OriginCacheTest {
 
       assertThat(outcomes).allMatch(outcome -> outcome.error().isEmpty());
       assertThat(outcomes.stream().mapToLong(ReplicaMessages.Outcome::bytes).sum())
-          .isEqualTo(second.lent().cached().status().bytes());
+          .isEqualTo(second.cached().status().bytes());
       assertThat(cache.listed(first).loadedBytes()).isEqualTo(12 * MIB);
       assertThat(operator.prefetch(second, List.of(), 1))
           .isEmpty(); // as the end of a command, which fits
@@ -349,7 +349,9 @@ class OriginCacheTest {
   void aFileOfWhichOnlyTheStartWasReadOutlastsItsOriginAndFollowsIt() throws Exception {
     TestCache.write(origin.resolve("file"), 5 * MIB, 1);
     TestCache cache = add();
-    cache.open(second, "file").close();
+    try (OpenFile open = cache.open(second, "file")) {
+      assertThat(CacheHosts.read(second, open, 0, MIB / 4)).hasSize(MIB / 4);
+    }
     assertThat(cache.listed(first).loadedBytes()).isEqualTo(2 * MIB);
     Files.move(origin, here.resolve("away"));
     cache.open(second, "file").close();
@@ -362,14 +364,12 @@ class OriginCacheTest {
 
   @Test
   void aFileThatIsEvictedWhileOpenIsLoadedOnceMore() throws Exception {
-    byte[] bytes = TestCache.write(origin.resolve("file"), 300_000, 1);
+    byte[] bytes = TestCache.write(origin.resolve("file"), MIB + 1, 1);
     TestCache cache = add();
     try (OpenFile open = cache.open(second, "file")) {
+      assertThat(TestCache.read(second, open)).isEqualTo(bytes);
       for (NodeHost host : cluster.running()) {
-        host.lent()
-            .cached()
-            .all()
-            .forEach(replica -> assertThat(host.lent().cached().evict(replica)).isTrue());
+        host.cached().all().forEach(replica -> assertThat(host.cached().evict(replica)).isTrue());
       }
       assertThat(TestCache.read(second, open)).isEqualTo(bytes);
       assertThat(TestCache.read(second, open)).isEqualTo(bytes);

@@ -4,6 +4,7 @@ import static io.regionfs.fs.FileSystem.OPEN_PAGED;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.OpenDirectory;
 import io.regionfs.fs.OpenFile;
@@ -13,7 +14,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
-import io.regionfs.store.CachedReplicas;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SampleCostsTest {
   private static final int FILES = 300;
   private static final int BYTES = 40_000;
-  private static final int KEEPER_READS_HELD = 128;
+  private static final int HELD_PIECES = 128;
 
   private final SimulatedCluster cluster = new SimulatedCluster(SimulatedCluster.SEED);
   private final List<byte[]> contents = new ArrayList<>();
@@ -61,7 +61,7 @@ class SampleCostsTest {
     IntStream.range(0, FILES).forEach(i -> assertThat(cache.read(keeper, "f" + i)).hasSize(BYTES));
     remote =
         IntStream.range(0, FILES)
-            .filter(i -> keeper.lent().cached().find(cache.inode(keeper, "f" + i)) != null)
+            .filter(i -> keeper.cached().find(cache.inode(keeper, "f" + i)) != null)
             .boxed()
             .toList();
     cluster.pass(Duration.ofSeconds(20));
@@ -97,11 +97,11 @@ class SampleCostsTest {
     assertThat(cluster.network.transfers()).isEqualTo(transfers);
     assertThat(calls).filteredOn(call -> !readsFiles(call)).isEmpty();
     assertThat(calls).hasSameSizeAs(remote);
-    assertThat(reader.lent().cached().all()).hasSize(FILES - remote.size());
+    assertThat(reader.cached().all()).hasSize(FILES - remote.size());
 
     int changed = remote.get(0);
     contents.set(changed, TestCache.write(cache.origin.resolve("f" + changed), BYTES, -1));
-    List.copyOf(keeper.lent().cached().all()).forEach(keeper.lent().cached()::evict);
+    List.copyOf(keeper.cached().all()).forEach(keeper.cached()::evict);
     read(changed);
   }
 
@@ -129,7 +129,7 @@ class SampleCostsTest {
 
     assertThat(calls).hasSize(9);
     assertThat(cluster.network.transfers()).isEqualTo(transfers);
-    assertThat(sealed).allMatch(file -> reader.lent().cached().findWhole(file.inode) != null);
+    assertThat(sealed).allMatch(file -> reader.cached().findWhole(file.inode) != null);
   }
 
   private OpenFile openPaged(int file) {
@@ -139,7 +139,7 @@ class SampleCostsTest {
 
   private long bytesMoved() {
     return Stream.of(keeper, reader)
-        .map(host -> host.lent().cached().counts())
+        .map(host -> host.cached().counts())
         .mapToLong(counts -> counts.peerBytes().sum() + counts.sourceBytes().sum())
         .sum();
   }
@@ -161,7 +161,7 @@ class SampleCostsTest {
   @Test
   void afterItsEvictionSuchASampleIsNotLoadedButAChangeIsNoticed() {
     for (NodeHost host : List.of(keeper, reader)) {
-      List.copyOf(host.lent().cached().all()).forEach(host.lent().cached()::evict);
+      List.copyOf(host.cached().all()).forEach(host.cached()::evict);
     }
     long before = bytesMoved();
     IntStream.range(0, 20).forEach(file -> openPaged(file).close());
@@ -195,7 +195,7 @@ class SampleCostsTest {
     int changed = remote.get(0);
     read(changed);
     TestCache.write(cache.origin.resolve("f" + changed), BYTES, -1);
-    CachedReplicas copies = keeper.lent().cached();
+    CachedCopies copies = keeper.cached();
     InodeId inode = cache.inode(keeper, "f" + changed);
     assertThat(copies.evict(Objects.requireNonNull(copies.find(inode)))).isTrue();
     if (answered) {
@@ -218,15 +218,15 @@ class SampleCostsTest {
             .isEqualTo(-1);
       }
     }
-    assertThat(open).hasSizeGreaterThan(KEEPER_READS_HELD);
+    assertThat(open).hasSizeGreaterThan(HELD_PIECES);
   }
 
   @Test
   void filesThatStayOpenUnreadCostLaterSamplesNoFurtherCall() {
     List<OpenFile> mapped =
-        remote.stream().limit(KEEPER_READS_HELD).map(i -> cache.open(reader, "f" + i)).toList();
+        remote.stream().limit(HELD_PIECES).map(i -> cache.open(reader, "f" + i)).toList();
     List<Network.Call> calls = callsAboutFiles();
-    read(remote.get(KEEPER_READS_HELD));
+    read(remote.get(HELD_PIECES));
     assertThat(calls).hasSize(1);
     mapped.forEach(OpenFile::close);
   }
@@ -234,9 +234,9 @@ class SampleCostsTest {
   @Test
   void theOpenOfALargerFileWhosePagesTheKernelHasMovesNoBytesEither() {
     List<String> names = IntStream.range(0, 8).mapToObj(i -> "large" + i).toList();
-    names.forEach(name -> TestCache.write(cache.origin.resolve(name), 1 << 20, 0));
+    names.forEach(name -> TestCache.write(cache.origin.resolve(name), 2 << 20, 0));
     cache.refresh(keeper);
-    names.forEach(name -> assertThat(cache.read(keeper, name)).hasSize(1 << 20));
+    names.forEach(name -> assertThat(cache.read(keeper, name)).hasSize(2 << 20));
     long before = bytesMoved();
     for (String name : names) {
       reader.files().open(cache.inode(reader, name), OPEN_PAGED, ModelFile.CALLER).close();
@@ -297,7 +297,7 @@ class SampleCostsTest {
   @Test
   void copiesAtRestAreNotAnnouncedAgainButStayKnown() throws IOException {
     int file = remote.get(0);
-    List.copyOf(keeper.lent().cached().all()).forEach(keeper.lent().cached()::evict);
+    List.copyOf(keeper.cached().all()).forEach(keeper.cached()::evict);
     assertThat(cluster.operator().prefetch(reader, List.of(cache.inode(reader, "f" + file)), BYTES))
         .allMatch(outcome -> outcome.error().isEmpty());
     cluster.pass(Duration.ofSeconds(20));

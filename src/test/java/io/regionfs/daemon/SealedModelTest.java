@@ -109,9 +109,9 @@ class SealedModelTest {
     cluster.tell(
         host + ", " + file + " at " + cluster.operator().layout(file).hosts() + ": " + choice);
     if (choice < 20) {
-      CachedReplicasTest.leaveToNode(host, random.nextInt(MEMORY_BYTES));
+      CachedCopiesTest.leaveToNode(host, random.nextInt(MEMORY_BYTES));
       file.check(host);
-      CachedReplicasTest.leaveToNode(host, 2L * MEMORY_BYTES);
+      CachedCopiesTest.leaveToNode(host, 2L * MEMORY_BYTES);
     } else if (choice < 45) {
       int offset = random.nextInt(file.image.size() + 1);
       file.checkRead(host, offset, 1 + random.nextInt(MIB));
@@ -158,7 +158,7 @@ class SealedModelTest {
     long free = MEMORY_BYTES - host.lent().status().allocatedBytes() - 2 * MIB;
     if (free > 0) {
       ModelFile filler = made.create(host, InodeId.ROOT, (int) free);
-      assertThat(host.lent().status().allocatedBytes() + host.lent().cached().status().bytes())
+      assertThat(host.lent().status().allocatedBytes() + host.cached().status().bytes())
           .isLessThanOrEqualTo(MEMORY_BYTES);
       any(files).check(host);
       remove(filler, host);

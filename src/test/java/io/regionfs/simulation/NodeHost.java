@@ -1,6 +1,7 @@
 package io.regionfs.simulation;
 
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
@@ -92,6 +93,10 @@ public final class NodeHost extends Host {
 
   public MetadataClient metadata() {
     return node().metadata();
+  }
+
+  public CachedCopies cached() {
+    return node().core.cached();
   }
 
   public LentMemory lent() {

@@ -1,6 +1,6 @@
 package io.regionfs.simulation;
 
-import static io.regionfs.store.CachedReplica.PIECE_BYTES;
+import static io.regionfs.cache.copies.CachedCopy.PIECE_BYTES;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.data.ReadSink;

@@ -1,6 +1,9 @@
 package io.regionfs.monitor.activity;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.cache.copies.CacheStatus;
+import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.ByteCounts;
 import io.regionfs.data.RemoteTraffic;
 import io.regionfs.fuse.FuseMount;
@@ -23,8 +26,6 @@ import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.store.BackupReplicas;
-import io.regionfs.store.CacheStatus;
-import io.regionfs.store.CachedReplica;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentStatus;
 import io.regionfs.threads.DaemonThreads;
@@ -55,6 +56,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   private final FuseMount mount;
   private final MountActivity activity;
   private final LentMemory lent;
+  private final CachedCopies cached;
   private final Replicator replicator;
   private final List<ByteCounts> ways;
   private final Supplier<Map<Long, CacheCounts>> origins;
@@ -77,6 +79,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   public NodeActivity(
       FuseMount mount,
       LentMemory lent,
+      CachedCopies cached,
       Replicator replicator,
       RemoteTraffic remote,
       Supplier<Map<Long, CacheCounts>> origins,
@@ -85,6 +88,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     this.mount = mount;
     this.activity = mount.activity();
     this.lent = lent;
+    this.cached = cached;
     this.replicator = replicator;
     this.ways = List.of(lent.traffic(), remote.oneSided(), remote.calls());
     this.trouble = trouble;
@@ -156,14 +160,14 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         .setUncopiedFiles(replicator.uncopiedRegionCount())
         .addAllBusiest(busiest(Math.max(files, Math.min(MOST_FILES, query.getMostBusyFiles()))))
         .putAllOrigins(origins.get())
-        .setCachedReplicas(counts(lent.cached().status()))
+        .setCachedReplicas(counts(cached.status()))
         .addAllCached(query.getCachedOfList().stream().filter(this::isCached).toList())
         .addAllHistory(log.history(query.getHistorySeconds(), System.nanoTime()))
         .build();
   }
 
   private boolean isCached(long inode) {
-    CachedReplica replica = lent.cached().find(new InodeId(inode));
+    CachedCopy replica = cached.find(new InodeId(inode));
     return replica != null && replica.isWhole();
   }
 

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.IbvPd;
 import io.regionfs.posix.LibC;
+import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcTransport;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -22,9 +23,6 @@ import org.slf4j.LoggerFactory;
  */
 final class PayloadBuffers implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PayloadBuffers.class);
-
-  /** Enough for one small file. */
-  private static final int SHORT_BYTES = 256 << 10;
 
   private static final long MOST_BYTES = 64 << 20;
 
@@ -101,7 +99,7 @@ final class PayloadBuffers implements AutoCloseable {
 
   /** The caller holds the result. Null if there is no memory. */
   @Nullable Buffer take(int length) {
-    int capacity = length <= SHORT_BYTES ? SHORT_BYTES : RpcTransport.MAX_CALL_BYTES;
+    int capacity = Payload.roomFor(length);
     Buffer buffer = length > capacity ? null : reuse(capacity);
     if (buffer == null && length <= capacity && tryReserve(capacity)) {
       buffer = make(capacity);
@@ -118,7 +116,7 @@ final class PayloadBuffers implements AutoCloseable {
 
   @GuardedBy("this")
   private Deque<Buffer> idle(int capacity) {
-    return capacity == SHORT_BYTES ? shortOnes : longOnes;
+    return capacity == Payload.SHORT_BYTES ? shortOnes : longOnes;
   }
 
   private synchronized boolean tryReserve(int capacity) {
@@ -182,7 +180,7 @@ final class PayloadBuffers implements AutoCloseable {
   /** Of the buffers that somebody holds. */
   synchronized long heldBytes() {
     return bytes
-        - (long) shortOnes.size() * SHORT_BYTES
+        - (long) shortOnes.size() * Payload.SHORT_BYTES
         - (long) longOnes.size() * RpcTransport.MAX_CALL_BYTES;
   }
 

@@ -1,5 +1,7 @@
 package io.regionfs.cache;
 
+import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
 import io.regionfs.model.Attributes;
@@ -7,8 +9,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import io.regionfs.store.CachedReplica;
-import io.regionfs.store.CachedReplicas;
 import io.regionfs.threads.DeferredTask;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
@@ -22,9 +22,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -32,22 +34,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compares this host's cached replicas with their files: every few seconds while it has any, when a
+ * Compares this host's cached copies with their files: every few seconds while it has any, when a
  * host has ended, and when a reader has found a file lost. A round
  *
  * <ol>
- *   <li>holds the whole replicas of files whose hosts have ended, so that they are not evicted,
- *   <li>announces replicas to their trackers, except those that are being fetched: a new tracker
+ *   <li>holds the whole copies of files whose hosts have ended, so that they are not evicted,
+ *   <li>announces copies to their trackers, except those that are being fetched: a new tracker
  *       could put such a one before the host that it waits for,
  *   <li>asks the primaries which of the files they do not have, and the service about only these,
- *   <li>evicts the replicas of removed files, and has {@link Restores} bring back lost ones.
+ *   <li>evicts the copies of removed files, and has {@link Restores} bring back lost ones.
  * </ol>
  *
- * <p>It looks only at the replicas that are new or in doubt, so a data set at rest costs one call
- * to each tracker.
+ * <p>It looks only at the copies that are new or in doubt, so a data set at rest costs one call to
+ * each tracker.
  */
-final class ReplicaAudit implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(ReplicaAudit.class);
+final class CopyAudit implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(CopyAudit.class);
 
   /** So that one run serves the events of many files. */
   private static final Duration SOON = Duration.ofMillis(200);
@@ -62,8 +64,10 @@ final class ReplicaAudit implements AutoCloseable {
 
   private final Environment environment;
   private final MetadataClient metadata;
-  private final CachedReplicas cached;
-  private final SealedFiles files;
+  private final CachedCopies cached;
+  private final FetchContext context;
+  private final Fetches fetches;
+  private final Prefetches prefetches;
   private final Peers peers;
   private final Departures departures;
   private final Restores restores;
@@ -74,26 +78,30 @@ final class ReplicaAudit implements AutoCloseable {
   /** Also runs during a long round. */
   private final DeferredTask hostCheck;
 
-  /** The replicas that the next round looks at, also evicted ones. */
-  private final Set<CachedReplica> due = Collections.synchronizedSet(new LinkedHashSet<>());
+  /** The copies that the next round looks at, also evicted ones. */
+  private final Set<CachedCopy> due = Collections.synchronizedSet(new LinkedHashSet<>());
 
-  /**
-   * The lenders with their memory, which decide on trackers; empty unless the last round has ended
-   * well.
-   */
-  private Map<NodeId, Long> audited = Map.of();
+  /** The {@link CacheHost#lenders} of the last round; empty unless that has ended well. */
+  private volatile Map<NodeId, Long> audited = Map.of();
+
+  /** Completes at the end of the next round that begins. */
+  private final AtomicReference<CompletableFuture<Void>> nextRound =
+      new AtomicReference<>(new CompletableFuture<>());
 
   /** Only for {@link #checkHosts}. */
   private Set<NodeId> living = Set.of();
 
   private volatile Duration pause = Duration.ofNanos(SHORTEST_PAUSE_NANOS);
 
-  ReplicaAudit(SealedFiles.Host host, SealedFiles files) {
+  CopyAudit(FetchContext context, Fetches fetches, Prefetches prefetches) {
+    CacheHost host = context.host();
+    this.fetches = fetches;
+    this.prefetches = prefetches;
     this.environment = host.environment();
     this.metadata = host.metadata();
-    this.cached = host.memory().cached();
-    this.files = files;
-    this.peers = files.peers();
+    this.cached = host.cached();
+    this.context = context;
+    this.peers = context.peers();
     this.departures = new Departures(environment, peers);
     this.announcements = new Announcements(environment, peers);
     this.restores = new Restores(host, peers, departures);
@@ -102,24 +110,38 @@ final class ReplicaAudit implements AutoCloseable {
     this.hostCheck = new DeferredTask(environment, "cache-hosts", () -> logged(this::checkHosts));
   }
 
-  /** Something may be left for {@link SealedFiles#sweep}. */
+  /** Something may be left for {@link #sweep}. */
   void onUse() {
     round.runWithin(pause);
   }
 
-  /** A round is coming, because there was a replica. */
-  void onEvicted(CachedReplica replica) {
-    due.add(replica);
+  /** A round is coming, because there was a copy. */
+  void onEvicted(CachedCopy copy) {
+    due.add(copy);
   }
 
-  void onAdmitted(CachedReplica replica) {
-    due.add(replica);
+  void onAdmitted(CachedCopy copy) {
+    due.add(copy);
     onUse();
     hostCheck.runWithin(SOON);
   }
 
   void onNodesChanged() {
     hostCheck.runWithin(Duration.ZERO);
+  }
+
+  /** Completes when the present trackers know of this host's copies. May wait for the service. */
+  CompletableFuture<Void> announceAll() {
+    if (cached.all().isEmpty()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    metadata.distrustRecentNodes(); // the caller may have heard of a change first
+    if (context.host().lenders().equals(audited)) {
+      return CompletableFuture.completedFuture(null);
+    }
+    CompletableFuture<Void> ended = Objects.requireNonNull(nextRound.get());
+    round.runWithin(Duration.ZERO);
+    return ended;
   }
 
   Departures departures() {
@@ -150,47 +172,49 @@ final class ReplicaAudit implements AutoCloseable {
         now.stream().filter(host -> !living.contains(host)).forEach(departures::joined);
       }
       living = now;
-      cached.all().forEach(replica -> holdUnless(now::contains, replica));
+      cached.all().forEach(copy -> holdUnless(now::contains, copy));
       round.runWithin(SOON);
     }
   }
 
-  void holdIfHostsAway(CachedReplica replica) {
-    holdUnless(metadata::isAlive, replica);
+  void holdIfHostsAway(CachedCopy copy) {
+    holdUnless(metadata::isAlive, copy);
   }
 
-  private void holdUnless(Predicate<NodeId> alive, CachedReplica replica) {
-    if (replica.canRestore()
-        && replica.file().layout().parts().stream()
+  private void holdUnless(Predicate<NodeId> alive, CachedCopy copy) {
+    if (copy.canRestore()
+        && copy.file().layout().parts().stream()
             .anyMatch(part -> part.upToDate().stream().noneMatch(alive))) {
-      replica.setLastCopy(true);
-      due.add(replica);
+      copy.setLastCopy(true);
+      due.add(copy);
     }
   }
 
   /** Another host has found the file lost. Returns whether this host takes care of it. */
   boolean promiseRestore(InodeId inode) {
-    CachedReplica replica = cached.find(inode);
-    if (replica == null || !replica.canRestore() || restores.hasFailed(replica)) {
+    CachedCopy copy = cached.find(inode);
+    if (copy == null || !copy.canRestore() || restores.hasFailed(copy)) {
       return false;
     }
-    replica.setLastCopy(true);
-    restores.demand(replica);
-    due.add(replica);
+    copy.setLastCopy(true);
+    restores.demand(copy);
+    due.add(copy);
     round.runWithin(SOON);
-    return replica.isWhole() && !replica.isEvicted();
+    return copy.isWhole() && !copy.isEvicted();
   }
 
   private void runRound() {
     long start = environment.nanos();
     boolean leftOver = true;
+    CompletableFuture<Void> ended = nextRound.getAndSet(new CompletableFuture<>());
     try {
-      leftOver = files.sweep();
+      leftOver = sweep();
       if (!cached.all().isEmpty() || !due.isEmpty()) {
         hostCheck.runWithin(Duration.ZERO); // the service may not have answered the last one
         auditDue();
       }
     } finally {
+      ended.complete(null);
       long nanos = Math.max(SHORTEST_PAUSE_NANOS, IDLE_FACTOR * (environment.nanos() - start));
       pause = Duration.ofNanos(Math.min(nanos, LONGEST_PAUSE_NANOS));
       if (leftOver || !cached.all().isEmpty() || !due.isEmpty()) {
@@ -199,65 +223,68 @@ final class ReplicaAudit implements AutoCloseable {
     }
   }
 
+  /** Frees what finished fetches and silent hosts have left. Returns whether more is to come. */
+  private boolean sweep() {
+    boolean fetching = fetches.sweep();
+    peers.tracker().forgetSilent();
+    return prefetches.forgetAbandoned() || fetching || !peers.tracker().isEmpty();
+  }
+
   private void auditDue() {
-    Map<NodeId, Long> lenders =
-        metadata.steadyNodes().stream()
-            .filter(ClusterNode::isLender)
-            .collect(Collectors.toMap(ClusterNode::id, ClusterNode::capacityBytes));
-    Set<CachedReplica> replicas = new LinkedHashSet<>(List.copyOf(due));
-    replicas.forEach(due::remove);
+    Map<NodeId, Long> lenders = context.host().lenders();
+    Set<CachedCopy> copies = new LinkedHashSet<>(List.copyOf(due));
+    copies.forEach(due::remove);
     if (!lenders.equals(audited)) {
       announcements.endSessions();
-      replicas.addAll(cached.all());
+      copies.addAll(cached.all());
     }
     audited = Map.of();
-    Set<NodeId> unaware = announcements.renewSessions(replicas);
+    Set<NodeId> unaware = announcements.renewSessions(copies);
     List<NodeId> hosts = peers.living();
     if (!unaware.isEmpty()) {
       cached.all().stream()
           .filter(one -> unaware.contains(peers.trackerOf(one.file(), hosts)))
-          .forEach(replicas::add);
+          .forEach(copies::add);
     }
-    announcements.withdraw(replicas.stream().filter(CachedReplica::isEvicted).toList());
-    replicas.removeIf(CachedReplica::isEvicted);
-    replicas.stream().filter(one -> !isAtRest(one, hosts)).forEach(due::add);
-    audit(List.copyOf(replicas));
+    announcements.withdraw(copies.stream().filter(CachedCopy::isEvicted).toList());
+    copies.removeIf(CachedCopy::isEvicted);
+    copies.stream().filter(one -> !isAtRest(one, hosts)).forEach(due::add);
+    audit(List.copyOf(copies));
     audited = lenders;
   }
 
   /**
-   * Whether the replica can be announced, and its cache or its tracker will show if the file is
-   * gone.
+   * Whether the copy can be announced, and its cache or its tracker will show if the file is gone.
    */
-  private boolean isAtRest(CachedReplica replica, List<NodeId> hosts) {
-    Attributes file = replica.file();
-    return !files.isFetching(replica)
+  private boolean isAtRest(CachedCopy copy, List<NodeId> hosts) {
+    Attributes file = copy.file();
+    return !fetches.isFetching(copy)
         && (file.hasOrigin() || (hosts.contains(file.home()) && !file.layout().hasSeveralParts()));
   }
 
-  private void audit(List<CachedReplica> replicas) {
+  private void audit(List<CachedCopy> copies) {
     announcements.announce(
-        replicas.stream().filter(one -> one.isWhole() || !files.isFetching(one)).toList());
-    Set<CachedReplica> lost = ConcurrentHashMap.newKeySet();
-    Set<CachedReplica> suspects = suspects(replicas);
+        copies.stream().filter(one -> one.isWhole() || !fetches.isFetching(one)).toList());
+    Set<CachedCopy> lost = ConcurrentHashMap.newKeySet();
+    Set<CachedCopy> suspects = suspects(copies);
     due.addAll(suspects);
-    forEach(suspects, replica -> examine(replica, lost));
+    forEach(suspects, copy -> examine(copy, lost));
     suspects.retainAll(lost);
-    suspects.removeIf(replica -> !restores.takeDemand(replica) && restores.awaitsHosts(replica));
+    suspects.removeIf(copy -> !restores.takeDemand(copy) && restores.awaitsHosts(copy));
     cached.countHeld(); // a restore must not count on evicting the last copies
     forEach(restores.leftToThisHost(suspects), restores::restore);
   }
 
   /** Those whose file may be removed, moved or lost. */
-  private Set<CachedReplica> suspects(List<CachedReplica> replicas) {
-    Set<CachedReplica> suspects = new LinkedHashSet<>(files.origins().suspects(replicas));
+  private Set<CachedCopy> suspects(List<CachedCopy> copies) {
+    Set<CachedCopy> suspects = new LinkedHashSet<>(context.origins().suspects(copies));
     Map<NodeId, List<InodeId>> byPrimary = new HashMap<>();
-    for (CachedReplica replica : replicas) {
-      if (replica.isLastCopy() || files.needsNoReplica(replica.file())) {
-        suspects.add(replica);
-      } else if (!replica.file().hasOrigin()) {
-        for (NodeId host : replica.file().layout().primaries()) {
-          byPrimary.computeIfAbsent(host, key -> new ArrayList<>()).add(replica.inode());
+    for (CachedCopy copy : copies) {
+      if (copy.isLastCopy() || context.host().needsNoCopy(copy.file())) {
+        suspects.add(copy);
+      } else if (!copy.file().hasOrigin()) {
+        for (NodeId host : copy.file().layout().primaries()) {
+          byPrimary.computeIfAbsent(host, key -> new ArrayList<>()).add(copy.inode());
         }
       }
     }
@@ -265,43 +292,43 @@ final class ReplicaAudit implements AutoCloseable {
     byPrimary.forEach(
         (host, inodes) -> {
           if (!peers.inBatches(
-              host, inodes, some -> suspects.addAll(replicasOf(restores.missingAt(host, some))))) {
-            due.addAll(replicasOf(inodes));
+              host, inodes, some -> suspects.addAll(copiesOf(restores.missingAt(host, some))))) {
+            due.addAll(copiesOf(inodes));
           }
         });
     return suspects;
   }
 
-  private List<CachedReplica> replicasOf(List<InodeId> inodes) {
+  private List<CachedCopy> copiesOf(List<InodeId> inodes) {
     return inodes.stream().map(cached::find).filter(Objects::nonNull).toList();
   }
 
-  private void examine(CachedReplica replica, Set<CachedReplica> lost) {
+  private void examine(CachedCopy copy, Set<CachedCopy> lost) {
     Attributes file;
     try {
-      file = metadata.attributes(replica.inode());
+      file = metadata.attributes(copy.inode());
     } catch (FsException e) {
       if (e.errno() != Errno.ENOENT) {
         throw e;
       }
-      replica.setLastCopy(false);
-      boolean unused = cached.evict(replica);
+      copy.setLastCopy(false);
+      boolean unused = cached.evict(copy);
       return;
     }
-    replica.seen(file);
-    boolean last = replica.canRestore() && restores.isLost(file);
-    replica.setLastCopy(last);
-    if (replica.isLastCopy() && last) {
-      lost.add(replica);
-    } else if (files.needsNoReplica(file)) {
-      boolean unused = cached.evict(replica);
+    copy.seen(file);
+    boolean last = copy.canRestore() && restores.isLost(file);
+    copy.setLastCopy(last);
+    if (copy.isLastCopy() && last) {
+      lost.add(copy);
+    } else if (context.host().needsNoCopy(file)) {
+      boolean unused = cached.evict(copy);
     }
   }
 
-  private void forEach(Collection<CachedReplica> replicas, Consumer<CachedReplica> task) {
+  private void forEach(Collection<CachedCopy> copies, Consumer<CachedCopy> task) {
     try {
       environment.await(
-          SealedFiles.forEach(replicas, replica -> logged(() -> task.accept(replica)), workers));
+          FetchPool.forEach(copies, copy -> logged(() -> task.accept(copy)), workers));
     } catch (InterruptedException | RejectedExecutionException e) {
       throw new FsException(Errno.EINTR, "this node is leaving", e);
     }
@@ -311,6 +338,6 @@ final class ReplicaAudit implements AutoCloseable {
   public void close() {
     hostCheck.close();
     round.close();
-    workers.closeAndAwait(SealedFiles.CLOSING);
+    workers.closeAndAwait(FetchPool.CLOSING);
   }
 }

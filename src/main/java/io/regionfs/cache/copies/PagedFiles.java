@@ -1,4 +1,4 @@
-package io.regionfs.store;
+package io.regionfs.cache.copies;
 
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The open sealed files that the kernel reads into its page cache. The kernel would reclaim a
- * mapping's pages to keep their cached replica, and so read them again in each pass. Therefore
- * pieces give way to these pages. Guarded by the monitor of {@link CachedReplicas}.
+ * mapping's pages to keep their cached copy, and so read them again in each pass. Therefore pieces
+ * give way to these pages. Guarded by the monitor of {@link CachedCopies}.
  */
 final class PagedFiles {
   private static final class Paged {
@@ -21,13 +21,13 @@ final class PagedFiles {
     final BitSet doubled = new BitSet();
   }
 
-  private final Function<InodeId, @Nullable CachedReplica> replicas;
+  private final Function<InodeId, @Nullable CachedCopy> copies;
   private final Map<InodeId, Paged> files = new LinkedHashMap<>();
   private long fileBytes;
   private long pagedBytes;
 
-  PagedFiles(Function<InodeId, @Nullable CachedReplica> replicas) {
-    this.replicas = replicas;
+  PagedFiles(Function<InodeId, @Nullable CachedCopy> copies) {
+    this.copies = copies;
   }
 
   /** The kernel has got a range. Returns whether that completes a piece. */
@@ -39,8 +39,8 @@ final class PagedFiles {
     pagedBytes += more;
     boolean completes = false;
     for (long at = offset, end; at < offset + length; at = end) {
-      int index = CachedReplica.pieceAt(at);
-      end = Math.min(offset + length, CachedReplica.startOf(index + 1));
+      int index = CachedCopy.pieceAt(at);
+      end = Math.min(offset + length, CachedCopy.startOf(index + 1));
       CachedPiece piece = find(file.inode(), index);
       if (piece != null && piece.countPaged((int) (end - at))) {
         paged.doubled.set(index);
@@ -68,10 +68,10 @@ final class PagedFiles {
    *
    * @param eldest the first in the order of eviction. It stays if the program is still to read it.
    */
-  @Nullable CachedPiece victim(CachedPiece eldest, CachedReplica reading) {
+  @Nullable CachedPiece victim(CachedPiece eldest, CachedCopy reading) {
     boolean expected =
-        files.containsKey(eldest.replica.inode())
-            || (reading.ticket() != 0 && eldest.replica.ticket() == reading.ticket());
+        files.containsKey(eldest.copy.inode())
+            || (reading.ticket() != 0 && eldest.copy.ticket() == reading.ticket());
     return expected || eldest.isKeptForCluster() ? takeDoubled() : eldest;
   }
 
@@ -90,7 +90,7 @@ final class PagedFiles {
   }
 
   private @Nullable CachedPiece find(InodeId file, int index) {
-    CachedReplica replica = replicas.apply(file);
-    return replica == null || !replica.has(index) ? null : replica.piece(index);
+    CachedCopy copy = copies.apply(file);
+    return copy == null || !copy.has(index) ? null : copy.piece(index);
   }
 }

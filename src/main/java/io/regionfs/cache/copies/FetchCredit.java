@@ -1,4 +1,4 @@
-package io.regionfs.store;
+package io.regionfs.cache.copies;
 
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;

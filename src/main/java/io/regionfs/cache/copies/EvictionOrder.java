@@ -1,18 +1,20 @@
-package io.regionfs.store;
+package io.regionfs.cache.copies;
 
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The order in which cached pieces are given up: a segmented LRU that resists loops. Guarded by the
- * monitor of {@link CachedReplicas}.
+ * monitor of {@link CachedCopies}.
  *
  * <p>Pieces <i>on probation</i> go first, then the <i>protected</i> ones, which have up to nine
  * tenths of the memory. In each segment the least recently used goes first. A new piece is
@@ -27,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Both are protected if this is the piece's third load since the last use of the oldest
  * protected piece. No loop or shuffled epoch does that, so the pieces in use have changed.
+ *
+ * <p>Whatever the segments say, a piece that this host keeps for the cluster goes only when no idle
+ * duplicate is left.
  */
 final class EvictionOrder {
   private static final double PROTECTED_SHARE = 0.9;
@@ -43,6 +48,9 @@ final class EvictionOrder {
 
   /** Apart, because a host may see duplicates of all pieces of the cluster. */
   private final Map<CachedPiece.Key, Loads> evictedDuplicates = new LinkedHashMap<>();
+
+  /** The pieces of both segments that other hosts keep, the least recently used first. */
+  private final Set<CachedPiece> dispensable = new LinkedHashSet<>();
 
   private final LongSupplier roomBytes;
   private long protectedBytes;
@@ -97,7 +105,12 @@ final class EvictionOrder {
     }
   }
 
+  boolean hasEvicted(CachedPiece.Key piece) {
+    return evicted.containsKey(piece) || evictedDuplicates.containsKey(piece);
+  }
+
   void removed(CachedPiece piece) {
+    dispensable.remove(piece);
     Entry entry = take(piece);
     if (entry == null) {
       return;
@@ -139,6 +152,10 @@ final class EvictionOrder {
 
   private void insert(CachedPiece piece, Entry entry) {
     entry.used = ++clock;
+    dispensable.remove(piece);
+    if (piece.isDispensable()) {
+      dispensable.add(piece);
+    }
     if (!entry.earned) {
       onProbation.put(piece, entry);
       return;
@@ -174,20 +191,26 @@ final class EvictionOrder {
    */
   List<CachedPiece> victims(
       long needed, Predicate<CachedPiece> spared, Predicate<CachedPiece> busy) {
-    List<CachedPiece> victims = new ArrayList<>();
+    Set<CachedPiece> victims = new LinkedHashSet<>();
+    boolean duplicatesTaken = false;
     List<CachedPiece> held = new ArrayList<>();
     long left = needed;
     for (Map<CachedPiece, Entry> segment : List.of(onProbation, protectedOnes)) {
       long busyBytes = 0;
       for (var pieces = segment.keySet().iterator(); left > 0 && pieces.hasNext(); ) {
         CachedPiece piece = pieces.next();
-        if (piece.replica.isHeld()) {
+        if (piece.copy.isHeld()) {
           held.add(piece);
         } else if (busy.test(piece)) {
           busyBytes += piece.bytes();
         } else if (!spared.test(piece)) {
-          victims.add(piece);
-          left -= piece.bytes();
+          if (!duplicatesTaken && piece.copy.cache() != null && !piece.isDispensable()) {
+            List<CachedPiece> instead = duplicates(left, spared.or(busy).or(victims::contains));
+            victims.addAll(instead);
+            left -= CachedPiece.bytesOf(instead);
+            duplicatesTaken = true;
+          }
+          left -= left > 0 && victims.add(piece) ? piece.bytes() : 0;
         }
       }
       if (busyBytes >= left) {
@@ -195,7 +218,21 @@ final class EvictionOrder {
       }
     }
     held.forEach(this::protect); // they are in use, and the next search need not pass them
-    return victims;
+    return List.copyOf(victims);
+  }
+
+  /** As {@link #victims}, of the pieces that other hosts keep. */
+  List<CachedPiece> duplicates(long needed, Predicate<CachedPiece> spared) {
+    List<CachedPiece> found = new ArrayList<>();
+    long left = needed;
+    for (var pieces = dispensable.iterator(); left > 0 && pieces.hasNext(); ) {
+      CachedPiece piece = pieces.next();
+      if (!piece.copy.isHeld() && !spared.test(piece)) {
+        found.add(piece);
+        left -= piece.bytes();
+      }
+    }
+    return found;
   }
 
   private void protect(CachedPiece piece) {

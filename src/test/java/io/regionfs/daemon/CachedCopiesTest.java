@@ -11,6 +11,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
 import io.regionfs.admin.QuotaMessages;
+import io.regionfs.cache.copies.CacheStatus;
+import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.cache.copies.PieceClaim;
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
@@ -24,11 +28,7 @@ import io.regionfs.posix.Memory;
 import io.regionfs.posix.SpareMemory;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
-import io.regionfs.store.CacheStatus;
-import io.regionfs.store.CachedReplica;
-import io.regionfs.store.CachedReplicas;
 import io.regionfs.store.LentMemory;
-import io.regionfs.store.PieceClaim;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,12 +43,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** How hosts fetch sealed files, give their replicas up, and restore files from them. */
-class CachedReplicasTest {
+class CachedCopiesTest {
   private final SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO);
   private final Operator operator = cluster.operator();
   private final ModelFiles made = new ModelFiles();
 
-  CachedReplicasTest() throws IOException {
+  CachedCopiesTest() throws IOException {
     cluster.checkInvariants();
   }
 
@@ -62,9 +62,7 @@ class CachedReplicasTest {
   }
 
   private long bytesFromHomes() {
-    return cluster.running().stream()
-        .mapToLong(host -> host.lent().cached().status().sourceBytes())
-        .sum();
+    return cluster.running().stream().mapToLong(host -> host.cached().status().sourceBytes()).sum();
   }
 
   @Test
@@ -88,10 +86,10 @@ class CachedReplicasTest {
     cluster.inParallel(reads);
 
     assertThat(bytesFromHomes()).isBetween((long) size, 2L * size);
-    assertThat(host(0).lent().cached().status().files()).isZero();
+    assertThat(host(0).cached().status().files()).isZero();
     for (int i = 1; i <= 8; i++) {
       small.check(host(i));
-      CacheStatus status = host(i).lent().cached().status();
+      CacheStatus status = host(i).cached().status();
       assertThat(status.files()).isEqualTo(2);
       assertThat(status.hits()).isPositive();
       assertThat(status.heldBytes()).isZero();
@@ -118,7 +116,7 @@ class CachedReplicasTest {
 
     own.write(host(1), 4 * MIB, new byte[MIB], false);
     own.write(host(1), 5 * MIB, new byte[MIB], false);
-    assertThat(host(1).lent().cached().status().bytes()).isBetween(1L, 2L * MIB);
+    assertThat(host(1).cached().status().bytes()).isBetween(1L, 2L * MIB);
     long before = bytesFromHomes();
     second.check(host(1));
     assertThat(bytesFromHomes()).as("a host without room reads from a peer").isEqualTo(before);
@@ -134,7 +132,7 @@ class CachedReplicasTest {
   void replicasGiveWayToProgramsAndCostNoFileItsRoom() {
     cluster.addAll(2, 32 * MIB);
     ModelFile file = made.sealed(host(0), InodeId.ROOT, 8 * MIB);
-    CachedReplicas cached = host(1).lent().cached();
+    CachedCopies cached = host(1).cached();
     leaveToNode(host(1), 10 * MIB);
     assertThat(operator.prefetch(host(1), file)).isEmpty();
     leaveToNode(host(1), 5 * MIB);
@@ -167,7 +165,7 @@ class CachedReplicasTest {
         }
       }
     }
-    assertThat(host(1).lent().cached().status().bytes()).isEqualTo((long) keptMib * MIB);
+    assertThat(host(1).cached().status().bytes()).isEqualTo((long) keptMib * MIB);
     assertThat(bytesFromHomes()).as("no piece goes before it is read").isEqualTo(16 * MIB);
     first.check(host(1));
     second.check(host(1));
@@ -179,9 +177,8 @@ class CachedReplicasTest {
     cluster.addAll(2, 16 * MIB);
     ModelFile file = made.sealed(host(0), InodeId.ROOT, 4 * MIB);
     Attributes attributes = host(1).files().attributes(file.inode);
-    CachedReplica replica =
-        Objects.requireNonNull(
-            host(1).lent().cached().admit(PieceClaim.needed(attributes, 1, 0), null));
+    CachedCopy replica =
+        Objects.requireNonNull(host(1).cached().admit(PieceClaim.needed(attributes, 1, 0), null));
     assertThat(replica.claim(1, 2)).isEqualTo(2);
     replica.fill(
         1,
@@ -204,9 +201,9 @@ class CachedReplicasTest {
   void aPieceThatIsEvictedUnderWayComesBackOnlyWhenItsWriterHasEnded() {
     cluster.addAll(2, 8 * MIB);
     ModelFile file = made.sealed(host(0), InodeId.ROOT, 4 * MIB);
-    CachedReplicas cached = host(1).lent().cached();
+    CachedCopies cached = host(1).cached();
     PieceClaim both = PieceClaim.prefetch(host(1).files().attributes(file.inode), 1);
-    CachedReplica replica = Objects.requireNonNull(cached.admit(both, null));
+    CachedCopy replica = Objects.requireNonNull(cached.admit(both, null));
     assertThat(replica.claim(0, 1)).isOne();
     assertThat(replica.claim(0, 2)).as("for a second thread").isZero();
 
@@ -253,7 +250,7 @@ class CachedReplicasTest {
 
     host(1).files().unlink(InodeId.ROOT, Objects.requireNonNull(file.place).name());
 
-    cluster.eventually(() -> assertThat(host(2).lent().cached().all()).isEmpty());
+    cluster.eventually(() -> assertThat(host(2).cached().all()).isEmpty());
   }
 
   @Test
@@ -287,14 +284,14 @@ class CachedReplicasTest {
   /** The host's programs take all other memory. */
   static void leaveToNode(NodeHost host, long bytes) {
     LentMemory lent = host.lent();
-    lent.cached()
+    lent.spare()
         .watch()
         .follow(
             tmpfs ->
                 new SpareMemory(
                     bytes
                         - lent.usedBytes()
-                        - lent.cached().all().stream().mapToLong(CachedReplica::presentBytes).sum(),
+                        - host.cached().all().stream().mapToLong(CachedCopy::presentBytes).sum(),
                     Duration.ofMillis(50)));
   }
 
@@ -303,14 +300,14 @@ class CachedReplicasTest {
     cluster.addAll(2, 8 * MIB);
     ModelFile file = made.sealed(host(0), InodeId.ROOT, 3 * MIB);
     assertThat(operator.prefetch(host(1), file)).isEmpty();
-    CachedReplica replica = Objects.requireNonNull(host(1).lent().cached().find(file.inode));
+    CachedCopy replica = Objects.requireNonNull(host(1).cached().find(file.inode));
     try (BackingFile given = Objects.requireNonNull(replica.passThrough())) {
       assertThat(Files.size(Path.of("/proc/self/fd/" + given.descriptor()))).isEqualTo(3 * MIB);
-      assertThat(host(1).lent().cached().status().heldBytes()).isEqualTo(3 * MIB);
+      assertThat(host(1).cached().status().heldBytes()).isEqualTo(3 * MIB);
       assertThat(operator.evict(host(1), file)).contains("open or mapped");
     }
     cluster.eventually(() -> assertThat(operator.evict(host(1), file)).isEmpty());
-    assertThat(host(1).lent().cached().status().bytes()).isZero();
+    assertThat(host(1).cached().status().bytes()).isZero();
   }
 
   @Test
@@ -435,7 +432,7 @@ class CachedReplicasTest {
     leaveToNode(host(1), 9 * MIB);
     cluster.pass(Duration.ofSeconds(1));
     assertThat(operator.move(file.inode, host(0), host(1))).isEmpty();
-    assertThat(host(1).lent().cached().status().bytes()).isZero();
+    assertThat(host(1).cached().status().bytes()).isZero();
     file.check(host(0));
   }
 
@@ -446,7 +443,7 @@ class CachedReplicasTest {
     file.close(host(0));
     LentMemory target = host(1).lent();
     target
-        .cached()
+        .spare()
         .watch()
         .follow(tmpfs -> new SpareMemory(target.usedBytes() == 0 ? 30 * MIB : 0, Duration.ZERO));
 
@@ -470,7 +467,7 @@ class CachedReplicasTest {
     for (int offset = 0; offset < 8 * MIB; offset += 128 << 10) {
       file.checkRead(reader, offset, 64 << 10);
     }
-    assertThat(reader.lent().cached().status().bytes()).as("no piece is tried for ever").isZero();
+    assertThat(reader.cached().status().bytes()).as("no piece is tried for ever").isZero();
     assertFails(Errno.EIO, () -> file.checkRead(reader, 64 << 10, 1));
     assertThat(operator.prefetch(reader, file)).isNotEmpty().doesNotContain("no free memory");
 

@@ -1,45 +1,49 @@
-package io.regionfs.store;
+package io.regionfs.cache.copies;
+
+import static io.regionfs.cache.copies.CachedPiece.bytesOf;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.cache.copies.PieceClaim.Reason;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.MemoryWatch;
-import io.regionfs.store.PieceClaim.Reason;
+import io.regionfs.store.LentRegion;
+import io.regionfs.store.Pages;
+import io.regionfs.store.SpareRegion;
+import io.regionfs.store.SpareRegions;
 import io.regionfs.threads.DeferredTask;
-import io.regionfs.verbs.Fabric;
+import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.FileStore;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The cached replicas of this host. They borrow the memory that the {@link Budget} has left, and
- * are evicted when regions or {@linkplain MemoryWatch programs} need it. They end with this
- * process.
+ * The cached copies of this host. They borrow its {@link SpareRegions}, and are evicted when
+ * regions or {@linkplain MemoryWatch programs} need it. They end with this process.
  *
- * <p>The monitor guards which replicas and pieces exist, and comes before that of a replica.
- * Evicted memory is freed without it, by a thread that may hold the lock of an ordinary region.
+ * <p>The monitor guards which copies and pieces exist, and comes before that of a copy. Evicted
+ * memory is freed without it, by a thread that may hold the lock of an ordinary region.
  */
-public final class CachedReplicas implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(CachedReplicas.class);
+public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Owner {
+  private static final Logger LOG = LoggerFactory.getLogger(CachedCopies.class);
 
   /** How often memory is given to programs that write by passthrough, and so ask nobody. */
   private static final Duration TRIM_PERIOD = Duration.ofMillis(100);
@@ -47,57 +51,48 @@ public final class CachedReplicas implements AutoCloseable {
   /** How long a piece that was read ahead waits for its reader. */
   private static final long EXPECTED_NANOS = Duration.ofSeconds(2).toNanos();
 
-  /** For each piece of a replica, so much time passes before an open renews them all again. */
+  /** For each piece of a copy, so much time passes before an open renews them all again. */
   private static final long RENEWAL_NANOS = 20_000;
 
-  private final LentMemoryOptions options;
-  final Fabric fabric;
-  private final RegionContext host;
+  private final Environment environment;
+  private final SpareRegions spare;
 
   private final Counts counts =
       new Counts(new LongAdder(), new LongAdder(), new LongAdder(), new LongAdder());
   private final FetchCredit credit = new FetchCredit();
   private final LongAdder evictions = new LongAdder();
-  private final Map<InodeId, CachedReplica> replicas = new ConcurrentHashMap<>();
+  private final Map<InodeId, CachedCopy> copies = new ConcurrentHashMap<>();
 
   /** Has all that are held. */
-  private final Set<CachedReplica> perhapsHeld = ConcurrentHashMap.newKeySet();
+  private final Set<CachedCopy> perhapsHeld = ConcurrentHashMap.newKeySet();
 
   private final DeferredTask trimmer;
-  private final MemoryWatch watch;
+
   private final MemoryWatch.Share share;
 
   /**
-   * What regions and replicas may have together before they take what programs want. Only replicas
-   * obey it.
+   * What regions and copies may have together before they take what programs want. Only copies obey
+   * it.
    */
   private volatile long ceilingBytes = Long.MAX_VALUE / 2;
 
   @GuardedBy("this")
-  private final PagedFiles paged = new PagedFiles(replicas::get);
+  private final PagedFiles paged = new PagedFiles(copies::get);
 
   private volatile Runnable freeBuffers = () -> {};
-
-  /** The tmpfs of the regions; null if others use it too, and the kernel writes nothing there. */
-  private final @Nullable FileStore lentTmpfs;
-
-  private final FileStore sharedTmpfs;
 
   @GuardedBy("this")
   private final EvictionOrder order =
       new EvictionOrder(() -> Math.min(roomBytes(), roomBesidePages()));
 
-  /** Files whose evicted replica still has the name that a new one would get. */
+  /** Files whose evicted copy still has the name that a new one would get. */
   @GuardedBy("this")
   private final Set<InodeId> leaving = new HashSet<>();
 
   @GuardedBy("this")
   private boolean closed;
 
-  /** Null until the first replica is made. */
-  private volatile @Nullable CacheMemory memory;
-
-  /** What the replicas have borrowed. */
+  /** What the copies have borrowed. */
   private final AtomicLong bytes = new AtomicLong();
 
   /** Of {@link #bytes}, those that are becoming regions. The budget counts them as such. */
@@ -108,7 +103,7 @@ public final class CachedReplicas implements AutoCloseable {
 
   private volatile long heldBytes;
 
-  private volatile Consumer<CachedReplica> whenEvicted = replica -> {};
+  private volatile Consumer<CachedCopy> whenEvicted = copy -> {};
 
   /** What the kernel has given to regions, and the budget does not know yet. */
   private volatile long uncountedBytes;
@@ -117,49 +112,35 @@ public final class CachedReplicas implements AutoCloseable {
   public record Counts(
       LongAdder hits, LongAdder misses, LongAdder peerBytes, LongAdder sourceBytes) {}
 
-  CachedReplicas(LentMemoryOptions options, Fabric fabric, RegionContext host) throws IOException {
-    this.options = options;
-    this.fabric = fabric;
-    this.host = host;
-    this.watch = new MemoryWatch(host.environment());
-    this.share = watch.add(new Watched());
-    this.trimmer = new DeferredTask(host.environment(), "cache-trim", this::trim);
-    this.lentTmpfs =
-        options.files().equals(options.directory()) ? null : Files.getFileStore(options.files());
-    MemoryDirectory.deleteCached(options.directory().resolve(MemoryDirectory.CACHED));
-    this.sharedTmpfs = Files.getFileStore(options.directory());
-    host.budget().reclaimBy(this::reclaim);
-    host.budget().checkSpareBy(this::requireSpare);
-    host.budget().watchBy(this::requestTrim);
-    host.environment().checkAfterEachEvent(this::checkInvariants);
+  /** The memory closes this object. */
+  public CachedCopies(SpareRegions spare) {
+    this.environment = spare.environment();
+    this.spare = spare;
+    this.share = spare.watch().add(new Watched()); // the first to give way
+    this.trimmer = new DeferredTask(environment, "cache-trim", this::trim);
+    spare.lendTo(this);
+    environment.checkAfterEachEvent(this::checkInvariants);
   }
 
   /** The budget and the order of eviction have exactly the pieces that are not evicted. */
   private synchronized void checkInvariants() {
     if (!closed) {
-      all().forEach(CachedReplica::checkInvariants);
+      all().forEach(CachedCopy::checkInvariants);
       List<CachedPiece> pieces = all().stream().flatMap(one -> one.admitted().stream()).toList();
       assert bytes.get() == bytesOf(pieces) && order.hasExactly(pieces) : bytes + " bytes";
     }
   }
 
-  /** Replicas are the first to give way. The watch closes with this object. */
-  public MemoryWatch watch() {
-    return watch;
-  }
-
   private final class Watched implements MemoryWatch.Cache {
     @Override
     public @Nullable FileStore sharedTmpfs() {
-      CacheMemory made = memory;
-      return (made == null ? lentTmpfs == null : made.isInLentDirectory()) ? sharedTmpfs : null;
+      return spare.sharedTmpfs();
     }
 
     /** Pieces that are admitted but still awaited have no memory yet. */
     @Override
     public long usedBytes() {
-      CacheMemory made = memory;
-      return host.budget().usedBytes() + (made == null ? 0 : made.usedBytes()) - linkedBytes.get();
+      return spare.regionBytes() + spare.filledBytes() - linkedBytes.get();
     }
 
     @Override
@@ -179,7 +160,7 @@ public final class CachedReplicas implements AutoCloseable {
     }
   }
 
-  /** Sets what frees further memory when evicting all replicas is not enough. */
+  /** Sets what frees further memory when evicting all copies is not enough. */
   public void whenNoRoomIsLeft(Runnable task) {
     freeBuffers = task;
   }
@@ -191,12 +172,7 @@ public final class CachedReplicas implements AutoCloseable {
     }
   }
 
-  /**
-   * The rule for bytes that RegionFS copies by itself, in a repair, a move or a restore: they get
-   * only the memory that a cached replica could get, and so none that programs need.
-   *
-   * @throws FsException ENOSPC unless so much is spare, if need be after evictions
-   */
+  @Override
   public void requireSpare(long more) {
     if (more <= 0) {
       return;
@@ -210,48 +186,47 @@ public final class CachedReplicas implements AutoCloseable {
   }
 
   private void freeBuffersIfNoRoom() {
-    if (ceilingBytes < host.budget().usedBytes() + heldBytes) {
+    if (ceilingBytes < spare.regionBytes() + heldBytes) {
       freeBuffers.run();
     }
   }
 
-  public @Nullable CachedReplica find(InodeId inode) {
-    return replicas.get(inode);
+  public @Nullable CachedCopy find(InodeId inode) {
+    return copies.get(inode);
   }
 
-  /** Null unless the file's replica has this number. */
-  public @Nullable LentRegion region(InodeId inode, long number) {
-    CachedReplica replica = find(inode);
-    return replica != null && replica.number() == number ? replica.region : null;
+  @Override
+  public @Nullable SpareRegion regionOf(InodeId inode) {
+    CachedCopy copy = find(inode);
+    return copy == null ? null : copy.region;
+  }
+
+  @Override
+  public Stream<SpareRegion> regions() {
+    return all().stream().map(copy -> copy.region);
   }
 
   public @Nullable LentRegion findWhole(InodeId inode) {
-    CachedReplica replica = find(inode);
-    return replica != null && replica.isWhole() ? replica.region : null;
+    CachedCopy copy = find(inode);
+    return copy != null && copy.isWhole() ? copy.region.lent() : null;
   }
 
-  /** For a peer that reads all of a small file. Null unless it has a whole replica here. */
+  /** For a peer that reads all of a small file. Null unless it has a whole copy here. */
   public @Nullable LentRegion useWhole(InodeId inode) {
-    CachedReplica replica = find(inode);
-    if (replica == null || !replica.isWhole()) {
+    CachedCopy copy = find(inode);
+    if (copy == null || !copy.isWhole()) {
       return null;
     }
-    onReadByPeer(replica, 0, replica.lengthOf(0));
-    return replica.region;
+    onReadByPeer(copy, 0, copy.lengthOf(0));
+    return copy.region.lent();
   }
 
-  /** Null if the region is no cached replica. */
-  @Nullable SlotTable slotsOf(LentRegion region) {
-    CacheMemory made = memory;
-    return made != null && made.has(region) ? made.slots() : null;
-  }
-
-  public Collection<CachedReplica> all() {
-    return replicas.values();
+  public Collection<CachedCopy> all() {
+    return copies.values();
   }
 
   /** Adds a listener, which runs under the monitor, and must not wait. */
-  public void whenEvicted(Consumer<CachedReplica> listener) {
+  public void whenEvicted(Consumer<CachedCopy> listener) {
     whenEvicted = whenEvicted.andThen(listener);
   }
 
@@ -263,20 +238,25 @@ public final class CachedReplicas implements AutoCloseable {
     return credit;
   }
 
-  /** A program has opened the file. The kernel or a peer may read a whole replica unseen. */
-  public synchronized void onOpened(CachedReplica replica) {
-    long now = host.environment().nanos();
-    replica.usedNanos = now;
-    long pause = CachedReplica.pieceAt(replica.file().size() - 1) * RENEWAL_NANOS;
-    if (replica.isWhole() && now - replica.renewedNanos >= pause) {
-      replica.renewedNanos = now;
-      replica.admitted().forEach(order::used);
+  /** A program has opened the file. The kernel or a peer may read a whole copy unseen. */
+  public synchronized void onOpened(CachedCopy copy) {
+    long now = environment.nanos();
+    copy.usedNanos = now;
+    long pause = CachedCopy.pieceAt(copy.file().size() - 1) * RENEWAL_NANOS;
+    if (copy.isWhole() && now - copy.renewedNanos >= pause) {
+      copy.renewedNanos = now;
+      copy.admitted().forEach(order::used);
     }
   }
 
+  /** Whether this host has lately given up the piece of a cache's file, which it had loaded. */
+  public synchronized boolean hasEvicted(InodeId file, int index) {
+    return order.hasEvicted(new CachedPiece.Key(file.value(), index));
+  }
+
   /** So many bytes of a piece were of use. */
-  public synchronized void onRead(CachedReplica replica, int index, int length) {
-    CachedPiece piece = replica.piece(index);
+  public synchronized void onRead(CachedCopy copy, int index, int length) {
+    CachedPiece piece = copy.piece(index);
     if (piece != null) {
       piece.unreadBytes = Math.max(0, piece.unreadBytes - length);
       order.used(piece);
@@ -284,9 +264,9 @@ public final class CachedReplicas implements AutoCloseable {
   }
 
   /** A host keeps the pieces of a cache for its peers too, but others only for itself. */
-  public void onReadByPeer(CachedReplica replica, int index, int length) {
-    if (replica.cache() != null) {
-      onRead(replica, index, length);
+  public void onReadByPeer(CachedCopy copy, int index, int length) {
+    if (copy.cache() != null) {
+      onRead(copy, index, length);
     }
   }
 
@@ -294,7 +274,7 @@ public final class CachedReplicas implements AutoCloseable {
   public void onPaged(Attributes file, long offset, int length) {
     List<Runnable> freeing = new ArrayList<>();
     synchronized (this) {
-      CachedReplica reading = find(file.inode());
+      CachedCopy reading = find(file.inode());
       boolean goesOn = paged.onPaged(file, offset, length);
       while (goesOn && reading != null && bytes.get() > Math.max(heldBytes, roomBesidePages())) {
         List<CachedPiece> eldest = order.victims(1, one -> false, one -> false);
@@ -311,13 +291,13 @@ public final class CachedReplicas implements AutoCloseable {
   }
 
   private synchronized long roomBesidePages() {
-    long room = ceilingBytes - host.budget().usedBytes();
+    long room = ceilingBytes - spare.regionBytes();
     return room - paged.neededOf(room);
   }
 
   /** The piece gets its bytes from the origin, so no other host has them. */
-  public synchronized void onLoadFromOrigin(CachedReplica replica, int index) {
-    CachedPiece piece = replica.piece(index);
+  public synchronized void onLoadFromOrigin(CachedCopy copy, int index) {
+    CachedPiece piece = copy.piece(index);
     if (piece != null && piece.duplicate) {
       piece.duplicate = false;
       order.reclassified(piece, piece.unreadBytes == 0);
@@ -326,12 +306,12 @@ public final class CachedReplicas implements AutoCloseable {
 
   /**
    * Gives memory to all pieces of the claim, or to none. Other pieces are evicted only if that
-   * makes enough room. Returns the file's replica, which is made if there is none.
+   * makes enough room. Returns the file's copy, which is made if there is none.
    *
    * @param cached null unless the file has an origin
    * @return null if the claim is refused
    */
-  public @Nullable CachedReplica admit(PieceClaim claim, CachedReplica.@Nullable OfCache cached) {
+  public @Nullable CachedCopy admit(PieceClaim claim, CachedCopy.@Nullable OfCache cached) {
     List<Runnable> freeing = new ArrayList<>();
     try {
       measureRoom();
@@ -346,74 +326,88 @@ public final class CachedReplicas implements AutoCloseable {
     }
   }
 
-  private synchronized @Nullable CachedReplica admit(
-      PieceClaim claim, CachedReplica.@Nullable OfCache cached, List<Runnable> freeing)
+  private synchronized @Nullable CachedCopy admit(
+      PieceClaim claim, CachedCopy.@Nullable OfCache cached, List<Runnable> freeing)
       throws IOException {
     InodeId inode = claim.file().inode();
-    CachedReplica replica = find(inode);
+    CachedCopy copy = find(inode);
     if (closed
-        || (replica == null && (leaving.contains(inode) || HeapLimit.ofProcess().isFull()))
-        || !makeRoom(claim, replica, cached != null && !cached.duplicate(), freeing)) {
+        || (copy == null && (leaving.contains(inode) || HeapLimit.ofProcess().isFull()))
+        || !makeRoom(claim, copy, cached, freeing)) {
       return null;
     }
-    long now = host.environment().nanos();
-    if (replica == null) {
-      replica = new CachedReplica(this, claim.file(), cached, memory().newRegion(inode));
-      replica.renewedNanos = now;
-      replicas.put(inode, replica);
+    long now = environment.nanos();
+    if (copy == null) {
+      copy = new CachedCopy(this, claim.file(), cached, spare.newRegion(inode));
+      copy.renewedNanos = now;
+      copies.put(inode, copy);
     }
-    replica.usedNanos = now;
+    copy.usedNanos = now;
     if (claim.ticket() != 0) {
-      replica.askedForBy(claim.ticket());
+      copy.askedForBy(claim.ticket());
     } else if (claim.end() - claim.first() > 1) {
-      order.onBatch(CachedReplica.startOf(claim.end() - claim.first()));
+      order.onBatch(CachedCopy.startOf(claim.end() - claim.first()));
     }
     for (int index = claim.first(); index < claim.end(); index++) {
-      CachedPiece piece = replica.piece(index);
+      CachedPiece piece = copy.piece(index);
       if (piece != null) {
         order.used(piece);
         continue;
       }
-      piece = replica.admit(index);
+      piece = copy.admit(index);
       piece.duplicate = cached != null && cached.duplicate();
-      piece.unreadBytes = claim.ticket() != 0 ? 0 : replica.lengthOf(index);
+      piece.atKeeper = cached != null && cached.atKeeper();
+      piece.unreadBytes = claim.ticket() != 0 ? 0 : copy.lengthOf(index);
       piece.expectedUntilNanos = now + (claim.reason() == Reason.AHEAD ? EXPECTED_NANOS : 0);
       bytes.addAndGet(piece.bytes());
       order.added(piece, claim.ticket() != 0);
     }
-    return replica;
+    return copy;
   }
 
-  /**
-   * @param only whether the pieces would be the cluster's only ones of a file with an origin
-   */
   @GuardedBy("this")
   private boolean makeRoom(
-      PieceClaim claim, @Nullable CachedReplica own, boolean only, List<Runnable> freeing) {
+      PieceClaim claim,
+      @Nullable CachedCopy own,
+      CachedCopy.@Nullable OfCache cached,
+      List<Runnable> freeing) {
     long more = 0;
     for (int index = claim.first(); index < claim.end(); index++) {
       CachedPiece piece = own == null ? null : own.piece(index);
-      more += piece == null ? Pages.up(CachedReplica.lengthOf(claim.file(), index)) : 0;
+      more += piece == null ? Pages.up(CachedCopy.lengthOf(claim.file(), index)) : 0;
       if (more > roomBytes() || (piece != null && piece.is(CachedPiece.State.EVICTED))) {
         return false;
       }
     }
     long needed = more == 0 ? 0 : excessBytes() + more;
+    if (needed > 0 && cached != null && cached.atKeeper() && claim.ticket() == 0) {
+      // A keeper needs no reason and no credit to displace what other hosts keep.
+      long now = environment.nanos();
+      List<CachedPiece> duplicates =
+          order.duplicates(needed, one -> one.isExpected(now) || claim.includes(one));
+      if (bytesOf(duplicates) >= needed) {
+        return evict(duplicates, own, freeing) >= needed;
+      }
+    }
+    boolean only = cached != null && !cached.duplicate();
     List<CachedPiece> victims = needed <= 0 ? List.of() : victims(claim, needed, only);
     return bytesOf(victims) >= needed
         && (claim.reason() == Reason.NEEDED || credit.covers(victims))
         && evict(victims, own, freeing) >= needed;
   }
 
+  /**
+   * @param only whether the pieces would be the cluster's only ones of a file with an origin
+   */
   @GuardedBy("this")
   private List<CachedPiece> victims(PieceClaim claim, long needed, boolean only) {
     if (claim.ticket() == 0) {
-      long now = host.environment().nanos();
+      long now = environment.nanos();
       return claim.reason() == Reason.TOUCHED || needed > bytes.get() - heldBytes
           ? List.of()
           : order.victims(needed, one -> false, one -> one.isExpected(now));
     }
-    Predicate<CachedPiece> ofPrefetch = one -> one.replica.ticket() == claim.ticket();
+    Predicate<CachedPiece> ofPrefetch = one -> one.copy.ticket() == claim.ticket();
     List<CachedPiece> victims = order.victims(needed, ofPrefetch.or(claim::includes), one -> false);
     return bytesOf(victims) >= needed || !only
         ? victims
@@ -421,74 +415,57 @@ public final class CachedReplicas implements AutoCloseable {
             needed, ofPrefetch.and(one -> !one.duplicate).or(claim::includes), one -> false);
   }
 
-  @GuardedBy("this")
-  private CacheMemory memory() throws IOException {
-    CacheMemory made = memory;
-    if (made == null) {
-      made = new CacheMemory(options, fabric, host);
-      memory = made;
-    }
-    return made;
-  }
-
-  /** The memory that regions and programs leave to replicas. */
+  /** The memory that regions and programs leave to copies. */
   public long roomBytes() {
-    return Math.max(
-        0, Math.min(host.budget().limitBytes(), ceilingBytes) - host.budget().usedBytes());
+    return Math.max(0, Math.min(spare.limitBytes(), ceilingBytes) - spare.regionBytes());
   }
 
-  /** By how much regions and replicas together are too large; negative: what is free. */
+  /** By how much regions and copies together are too large; negative: what is free. */
   private long excessBytes() {
     return Math.max(
-        overBudgetBytes(),
-        host.budget().usedBytes() + bytes.get() - linkedBytes.get() - ceilingBytes);
+        overBudgetBytes(), spare.regionBytes() + bytes.get() - linkedBytes.get() - ceilingBytes);
   }
 
   private long overBudgetBytes() {
-    Budget budget = host.budget();
-    return budget.usedBytes()
+    return spare.regionBytes()
         + uncountedBytes
         + bytes.get()
         - replacedBytes.get()
-        - budget.limitBytes();
-  }
-
-  static long bytesOf(List<CachedPiece> some) {
-    return some.isEmpty() ? 0 : some.stream().mapToLong(CachedPiece::bytes).sum();
+        - spare.limitBytes();
   }
 
   /**
-   * Returns the bytes that no longer count. A replica ends with its last piece.
+   * Returns the bytes that no longer count. A copy ends with its last piece.
    *
    * @param growing stays even so, because it is about to get another piece
    * @param freeing gets what the caller has to run without the monitor
    */
   @GuardedBy("this")
   private long evict(
-      List<CachedPiece> victims, @Nullable CachedReplica growing, List<Runnable> freeing) {
+      List<CachedPiece> victims, @Nullable CachedCopy growing, List<Runnable> freeing) {
     long freed = 0;
     for (CachedPiece victim : victims) {
-      CachedReplica replica = victim.replica;
-      boolean first = replica.isWhole() || replica.evictedPieces() == 0;
-      if (replica.linked) { // a hole in its file would be one in the region
-        long whole = replica.bytes();
-        if (!replica.equals(growing) && remove(replica)) {
+      CachedCopy copy = victim.copy;
+      boolean first = copy.isWhole() || copy.evictedPieces() == 0;
+      if (copy.linked) { // a hole in its file would be one in the region
+        long whole = copy.bytes();
+        if (!copy.equals(growing) && remove(copy)) {
           freed += whole;
-          freeing.add(() -> free(replica));
+          freeing.add(() -> free(copy));
         }
       } else if (remove(victim)) {
         credit.payFor(victim);
         evictions.add(first ? 1 : 0);
         freed += victim.bytes();
-        boolean ended = replica.bytes() == 0 && !replica.equals(growing) && remove(replica);
-        freeing.add(ended ? () -> free(replica) : () -> free(victim));
+        boolean ended = copy.bytes() == 0 && !copy.equals(growing) && remove(copy);
+        freeing.add(ended ? () -> free(copy) : () -> free(victim));
       }
     }
     return freed;
   }
 
   private synchronized boolean remove(CachedPiece piece) {
-    if (!piece.replica.tryEvict(piece)) {
+    if (!piece.copy.tryEvict(piece)) {
       return false;
     }
     order.removed(piece);
@@ -496,64 +473,64 @@ public final class CachedReplicas implements AutoCloseable {
     return true;
   }
 
-  private synchronized boolean remove(CachedReplica replica) {
-    if (!replica.tryEvict()) {
+  private synchronized boolean remove(CachedCopy copy) {
+    if (!copy.tryEvict()) {
       return false;
     }
-    replicas.remove(replica.inode());
-    replica.admitted().forEach(this::remove);
-    leaving.add(replica.inode());
-    whenEvicted.accept(replica);
+    copies.remove(copy.inode());
+    copy.admitted().forEach(this::remove);
+    leaving.add(copy.inode());
+    whenEvicted.accept(copy);
     return true;
   }
 
   /**
-   * For a replica that nobody fetches: unless it was used since then, it gives back the memory of
+   * For a copy that nobody fetches: unless it was used since then, it gives back the memory of
    * awaited pieces, and ends if it has no others.
    */
-  public void releaseIfUnused(CachedReplica replica, long sinceNanos) {
+  public void releaseIfUnused(CachedCopy copy, long sinceNanos) {
     List<CachedPiece> released = new ArrayList<>();
     synchronized (this) {
-      if (replica.usedNanos - sinceNanos > 0) {
+      if (copy.usedNanos - sinceNanos > 0) {
         return;
       }
-      for (CachedPiece piece : replica.admitted()) {
+      for (CachedPiece piece : copy.admitted()) {
         if (piece.is(CachedPiece.State.ADMITTED) && remove(piece)) {
           released.add(piece);
         }
       }
     }
-    if (replica.presentBytes() > 0 || !evict(replica)) {
+    if (copy.presentBytes() > 0 || !evict(copy)) {
       released.forEach(this::free);
     }
   }
 
   private void free(CachedPiece piece) {
     try {
-      if (!piece.replica.isEvicted()) {
-        piece.replica.free(piece);
+      if (!piece.copy.isEvicted()) {
+        piece.copy.free(piece);
       }
     } catch (FsException e) {
-      failed(piece.replica, e);
+      onFillFailed(piece.copy, e);
     }
   }
 
-  private void free(CachedReplica replica) {
+  private void free(CachedCopy copy) {
     try {
-      replica.region.drop(Objects.requireNonNull(memory).slots(), false);
+      copy.region.drop();
       synchronized (this) {
-        leaving.remove(replica.inode());
+        leaving.remove(copy.inode());
       }
     } catch (FsException e) {
-      LOG.warn("The cached copy of file {} stays in memory: {}", replica.inode(), e.detail());
+      LOG.warn("The cached copy of file {} stays in memory: {}", copy.inode(), e.detail());
     }
   }
 
-  /** Returns false if the replica is held, or was evicted before. */
-  public boolean evict(CachedReplica replica) {
-    boolean removed = remove(replica);
+  /** Returns false if the copy is held, or was evicted before. */
+  public boolean evict(CachedCopy copy) {
+    boolean removed = remove(copy);
     if (removed) {
-      free(replica);
+      free(copy);
     }
     return removed;
   }
@@ -564,31 +541,33 @@ public final class CachedReplicas implements AutoCloseable {
    * @param alone whether others may still come. Its eviction then costs credit, which bounds
    *     further attempts
    */
-  public void giveUp(CachedReplica replica, int index, FsException why, boolean alone) {
-    replica.failure = why;
+  public void giveUp(CachedCopy copy, int index, FsException why, boolean alone) {
+    copy.failure = why;
     List<Runnable> freeing = new ArrayList<>();
     synchronized (this) {
-      CachedPiece piece = replica.piece(index);
+      CachedPiece piece = copy.piece(index);
       if (alone && piece != null) {
         long unused = evict(List.of(piece), null, freeing);
-      } else if (!alone && replica.presentBytes() == 0 && remove(replica)) {
-        freeing.add(() -> free(replica));
+      } else if (!alone && copy.presentBytes() == 0 && remove(copy)) {
+        freeing.add(() -> free(copy));
       }
     }
     freeing.forEach(Runnable::run);
   }
 
-  void failed(CachedReplica replica, FsException why) {
+  @Override
+  public void onFillFailed(CachedCopy copy, FsException why) {
     synchronized (this) {
-      replica.admitted().forEach(credit::payFor);
+      copy.admitted().forEach(credit::payFor);
     }
-    if (evict(replica)) {
-      LOG.warn("File {} gets no cached copy: {}", replica.inode(), why.getMessage());
+    if (evict(copy)) {
+      LOG.warn("File {} gets no cached copy: {}", copy.inode(), why.getMessage());
     }
   }
 
-  /** Evicts the excess. Returns false if held replicas still exceed the budget. */
-  private boolean reclaim() {
+  /** Evicts the excess. Returns false if held copies still exceed the budget. */
+  @Override
+  public boolean reclaim() {
     if (bytes.get() == 0
         || excessBytes() <= 0
         || (bytes.get() == heldBytes && overBudgetBytes() <= 0)) {
@@ -609,6 +588,11 @@ public final class CachedReplicas implements AutoCloseable {
     }
   }
 
+  @Override
+  public void onRegionsChanged() {
+    requestTrim();
+  }
+
   private void requestTrim() {
     if (bytes.get() > 0 || uncountedBytes > 0) {
       trimmer.runWithin(TRIM_PERIOD);
@@ -617,16 +601,11 @@ public final class CachedReplicas implements AutoCloseable {
 
   /** Runs again while programs can change the memory without a word to this process. */
   private void trim() {
-    if (host.budget().hasDirectRegions()) {
+    if (spare.mayShrinkUnseen()) {
       requestTrim();
     }
     try {
-      if (lentTmpfs != null && bytes.get() > 0) {
-        long used = lentTmpfs.getTotalSpace() - lentTmpfs.getUnallocatedSpace();
-        uncountedBytes = Math.max(0, used - host.budget().usedBytes());
-      } else {
-        uncountedBytes = 0;
-      }
+      uncountedBytes = bytes.get() > 0 ? spare.uncountedBytes() : 0;
       countHeld();
       share.watch();
       boolean unused = reclaim();
@@ -635,21 +614,22 @@ public final class CachedReplicas implements AutoCloseable {
     }
   }
 
-  void onHoldChanged(CachedReplica replica) {
-    perhapsHeld.add(replica);
+  @Override
+  public void onHoldChanged(CachedCopy copy) {
+    perhapsHeld.add(copy);
     trimmer.runWithin(TRIM_PERIOD);
   }
 
   public void countHeld() {
     long sum = 0;
-    for (CachedReplica replica : List.copyOf(perhapsHeld)) {
-      if (!replica.isHeld()) {
-        perhapsHeld.remove(replica);
+    for (CachedCopy copy : List.copyOf(perhapsHeld)) {
+      if (!copy.isHeld()) {
+        perhapsHeld.remove(copy);
       }
-      if (replica.isHeld()) { // perhaps again
-        perhapsHeld.add(replica);
-        sum += replica.bytes();
-        if (replica.isUsedByKernel()) {
+      if (copy.isHeld()) { // perhaps again
+        perhapsHeld.add(copy);
+        sum += copy.bytes();
+        if (copy.isUsedByKernel()) {
           trimmer.runWithin(TRIM_PERIOD); // nobody says when that ends
         }
       }
@@ -657,55 +637,64 @@ public final class CachedReplicas implements AutoCloseable {
     heldBytes = sum;
   }
 
-  /** As in {@link CacheStatus}, a moment ago. */
-  long heldBytes() {
+  @Override
+  public long heldBytes() {
     return heldBytes;
   }
 
   /**
-   * Whether a new region can {@linkplain CachedReplica#linkTo share} the replica's memory. A file
-   * with holes would take more than its quota counts.
+   * Whether a new region can {@linkplain #link share} the copy's memory. A file with holes would
+   * take more than its quota counts.
    */
-  public boolean canLink(CachedReplica replica) {
-    return lentTmpfs == null
-        && Objects.requireNonNull(memory).isInLentDirectory()
-        && replica.file().allocatedBytes() >= replica.bytes();
+  public boolean canLink(CachedCopy copy) {
+    return spare.canLink() && copy.file().allocatedBytes() >= copy.bytes();
+  }
+
+  /** Gives an empty region the memory of a last copy, which is then evicted only as a whole. */
+  public void link(CachedCopy copy, LentRegion target) {
+    synchronized (this) {
+      if (copy.isEvicted() || !copy.isWhole()) {
+        throw new FsException(Errno.ESTALE, "the cached copy is gone");
+      }
+      copy.linked = true;
+    }
+    copy.region.linkTo(target);
   }
 
   /**
-   * Runs a task that gives a region the bytes of a held replica, and then evicts it if it can. The
-   * replica does not count against the budget meanwhile, so that a full host can do that, too.
+   * Runs a task that gives a region the bytes of a held copy, and then evicts it if it can. The
+   * copy does not count against the budget meanwhile, so that a full host can do that, too.
    *
-   * @param links whether the task links the replica instead of copying it
+   * @param links whether the task links the copy instead of copying it
    */
-  public void replaceByRegion(CachedReplica replica, boolean links, Runnable task) {
-    long held = replica.bytes();
+  public void replaceByRegion(CachedCopy copy, boolean links, Runnable task) {
+    long held = copy.bytes();
     replacedBytes.addAndGet(held);
     linkedBytes.addAndGet(links ? held : 0);
     try {
       task.run();
-      replica.setLastCopy(false);
-      boolean unused = evict(replica);
+      copy.setLastCopy(false);
+      boolean unused = evict(copy);
     } finally {
       replacedBytes.addAndGet(-held);
       linkedBytes.addAndGet(links ? -held : 0);
     }
   }
 
-  /** Evicts the replica, if any, whose region has lost its file. Returns whether there was one. */
-  boolean giveUp(LentRegion region) {
-    CachedReplica replica = find(region.inode());
-    if (replica == null || !replica.region.equals(region)) {
+  @Override
+  public boolean giveUp(SpareRegion region) {
+    CachedCopy copy = find(region.file());
+    if (copy == null || !copy.region.equals(region)) {
       return false;
     }
-    replica.setLastCopy(false);
-    return evict(replica);
+    copy.setLastCopy(false);
+    return evict(copy);
   }
 
   public CacheStatus status() {
     countHeld();
     return new CacheStatus(
-        replicas.size(),
+        copies.size(),
         bytes.get(),
         heldBytes,
         counts.hits.sum(),
@@ -721,16 +710,12 @@ public final class CachedReplicas implements AutoCloseable {
     synchronized (this) {
       closed = true;
     }
-    watch.close();
+
     trimmer.close();
-    for (CachedReplica replica : all()) {
-      replica.evictAnyway();
-      free(replica);
+    for (CachedCopy copy : all()) {
+      copy.evictAnyway();
+      free(copy);
     }
-    replicas.clear();
-    CacheMemory made = memory;
-    if (made != null) {
-      made.close();
-    }
+    copies.clear();
   }
 }

@@ -1,24 +1,27 @@
-package io.regionfs.store;
+package io.regionfs.cache.copies;
 
+import io.regionfs.store.Pages;
+import io.regionfs.store.SpareRegion;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A piece of a {@link CachedReplica}. Its state changes under the monitor of the replica, and only
- * in these ways. Everything else changes under the monitor of {@link CachedReplicas}.
+ * A piece of a {@link CachedCopy}. Its state changes under the monitor of the copy, and only in
+ * these ways. Everything else changes under the monitor of {@link CachedCopies}.
  *
  * <pre>
  * absent    -> ADMITTED   a {@link PieceClaim} gets room for it
  * ADMITTED  -> UNDER_WAY  one thread claims it, and asks its sources; others wait for that thread
  * UNDER_WAY -> PRESENT    its bytes are stored
  * UNDER_WAY -> ADMITTED   the thread gives it back without them
- * any other -> EVICTED    its room is needed, and its replica is not held
+ * any other -> EVICTED    its room is needed, and its copy is not held
  * EVICTED   -> absent     its memory is free, and no thread can still write there
  * </pre>
  *
  * <p>It takes room until it is evicted. Only a present piece is read, here or by a peer.
  */
-final class CachedPiece {
+final class CachedPiece implements SpareRegion.Piece {
   enum State {
     ADMITTED,
     UNDER_WAY,
@@ -29,7 +32,7 @@ final class CachedPiece {
   /** Names a piece also after its eviction. */
   record Key(long inode, int index) {}
 
-  final CachedReplica replica;
+  final CachedCopy copy;
   final int index;
   private volatile State state = State.ADMITTED;
 
@@ -42,6 +45,9 @@ final class CachedPiece {
   /** Whether the file has an origin, and another host keeps this piece for the cluster. */
   boolean duplicate;
 
+  /** Whether this host was its keeper when it was admitted. */
+  boolean atKeeper;
+
   /** Its length less all that was read of it: what an eviction now would waste. */
   int unreadBytes;
 
@@ -50,9 +56,13 @@ final class CachedPiece {
 
   private int pagedBytes;
 
-  CachedPiece(CachedReplica replica, int index) {
-    this.replica = replica;
+  CachedPiece(CachedCopy copy, int index) {
+    this.copy = copy;
     this.index = index;
+  }
+
+  static long bytesOf(List<CachedPiece> some) {
+    return some.isEmpty() ? 0 : some.stream().mapToLong(CachedPiece::bytes).sum();
   }
 
   boolean is(State wanted) {
@@ -70,11 +80,11 @@ final class CachedPiece {
   }
 
   Key key() {
-    return new Key(replica.inode().value(), index);
+    return new Key(copy.inode().value(), index);
   }
 
   long bytes() {
-    return Pages.up(replica.lengthOf(index));
+    return Pages.up(copy.lengthOf(index));
   }
 
   /**
@@ -82,17 +92,38 @@ final class CachedPiece {
    */
   boolean countPaged(int length) {
     pagedBytes += length;
-    boolean whole = pagedBytes >= replica.lengthOf(index);
+    boolean whole = pagedBytes >= copy.lengthOf(index);
     pagedBytes = whole ? 0 : pagedBytes;
     return whole;
   }
 
-  /** Whether it is this host's share of a cache that may be larger than any host. */
-  boolean isKeptForCluster() {
-    return replica.cache() != null && !duplicate && !replica.isOfWholePrefetch();
+  /** Whether the cluster has it elsewhere too, and would not look for it here first. */
+  boolean isDispensable() {
+    return duplicate && !atKeeper;
   }
 
-  boolean isAwaited() {
+  /** Whether it is this host's share of a cache that may be larger than any host. */
+  boolean isKeptForCluster() {
+    return copy.cache() != null && !duplicate && !copy.isOfWholePrefetch();
+  }
+
+  @Override
+  public long offset() {
+    return CachedCopy.startOf(index);
+  }
+
+  @Override
+  public int length() {
+    return copy.lengthOf(index);
+  }
+
+  @Override
+  public boolean isMapped() {
+    return copy.isMapped();
+  }
+
+  @Override
+  public boolean isAwaited() {
     State now = state;
     return now == State.ADMITTED || now == State.UNDER_WAY;
   }

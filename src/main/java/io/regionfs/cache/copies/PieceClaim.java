@@ -1,4 +1,4 @@
-package io.regionfs.store;
+package io.regionfs.cache.copies;
 
 import io.regionfs.model.Attributes;
 
@@ -25,15 +25,15 @@ public record PieceClaim(Attributes file, int first, int end, Reason reason, lon
   }
 
   public static PieceClaim prefetch(Attributes file, long ticket) {
-    return new PieceClaim(file, 0, CachedReplica.piecesOf(file), Reason.NEEDED, ticket);
+    return new PieceClaim(file, 0, CachedCopy.piecesOf(file), Reason.NEEDED, ticket);
   }
 
-  /** For a replica that other hosts can name when they ask for pieces. */
+  /** For a copy that other hosts can name when they ask for pieces. */
   public static PieceClaim none(Attributes file) {
     return new PieceClaim(file, 0, 0, Reason.NEEDED, 0);
   }
 
   boolean includes(CachedPiece piece) {
-    return piece.index >= first && piece.index < end && piece.replica.inode().equals(file.inode());
+    return piece.index >= first && piece.index < end && piece.copy.inode().equals(file.inode());
   }
 }

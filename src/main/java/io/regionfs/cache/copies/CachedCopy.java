@@ -1,6 +1,7 @@
-package io.regionfs.store;
+package io.regionfs.cache.copies;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.cache.copies.CachedPiece.State;
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
@@ -8,7 +9,8 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.store.CachedPiece.State;
+import io.regionfs.store.Pages;
+import io.regionfs.store.SpareRegion;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,14 +28,12 @@ import org.jspecify.annotations.Nullable;
  * evicted one by one, in any order, except while it {@linkplain #isHeld is held}. Safe for use by
  * many threads.
  */
-public final class CachedReplica {
-  /** A huge page, so that each piece gets one as it arrives. */
-  public static final int PIECE_BYTES = (int) Pages.HUGE_BYTES;
+public final class CachedCopy {
 
-  private final CachedReplicas owner;
-  final LentRegion region;
-  private final PieceMemory memory;
-  private final long number;
+  public static final int PIECE_BYTES = SpareRegion.PIECE_BYTES;
+
+  private final Owner owner;
+  final SpareRegion region;
   private volatile Attributes file;
 
   @GuardedBy("this")
@@ -54,7 +54,7 @@ public final class CachedReplica {
   /** When all of its pieces last counted as used. */
   long renewedNanos;
 
-  /** Threads in {@link #passThrough}. They hold the replica, so the kernel gets no evicted one. */
+  /** Threads in {@link #passThrough}. They hold the copy, so the kernel gets no evicted one. */
   private volatile int passing;
 
   private volatile boolean evicted;
@@ -74,18 +74,25 @@ public final class CachedReplica {
    * Describes pieces of a file that has an origin.
    *
    * @param top the top directory of the file's cache
-   * @param duplicate whether another host keeps them for the cluster
+   * @param duplicate whether another host may have them
+   * @param atKeeper whether this host loads them for the cluster
    */
-  public record OfCache(InodeId top, boolean duplicate) {}
+  public record OfCache(InodeId top, boolean duplicate, boolean atKeeper) {}
 
-  CachedReplica(
-      CachedReplicas owner, Attributes file, @Nullable OfCache cached, LentRegion region) {
+  /** Counts the memory of all copies. */
+  interface Owner {
+    /** The machine has had no memory for a piece. */
+    void onFillFailed(CachedCopy copy, FsException why);
+
+    void onHoldChanged(CachedCopy copy);
+  }
+
+  CachedCopy(Owner owner, Attributes file, @Nullable OfCache cached, SpareRegion region) {
     this.cache = cached == null ? null : cached.top;
-    this.memory = region.keepPieces(owner.fabric);
+
     this.owner = owner;
     this.file = file;
     this.region = region;
-    this.number = region.slot().copyNumber();
   }
 
   public static int piecesOf(Attributes file) {
@@ -121,9 +128,9 @@ public final class CachedReplica {
     return file.inode();
   }
 
-  /** Tells this replica from earlier and later ones of the file, which may have other pieces. */
+  /** Tells this copy from earlier and later ones of the file, which may have other pieces. */
   public long number() {
-    return number;
+    return region.number();
   }
 
   /** The memory of its present and awaited pieces. */
@@ -244,7 +251,7 @@ public final class CachedReplica {
 
   /**
    * Has the source write a claimed piece, unless that is evicted. The source's failure is passed
-   * on. If the machine has no memory, the replica is evicted instead.
+   * on. If the machine has no memory, the copy is evicted instead.
    *
    * @param buffers lends a buffer for a piece
    */
@@ -260,14 +267,14 @@ public final class CachedReplica {
         };
     try {
       if (awaits(index)) {
-        memory.fill(piece, read, buffers);
+        region.fill(piece, read, buffers);
         onStored(piece);
       }
     } catch (FsException e) {
       if (atSource[0]) {
         throw e;
       }
-      owner.failed(this, e);
+      owner.onFillFailed(this, e);
     }
   }
 
@@ -279,8 +286,8 @@ public final class CachedReplica {
   }
 
   /**
-   * Passes a range within one piece to the sink, in this replica's own memory if it can. No piece
-   * is freed meanwhile. So the sink must not write to a file, which could have to evict one.
+   * Passes a range within one piece to the sink, in this copy's own memory if it can. No piece is
+   * freed meanwhile. So the sink must not write to a file, which could have to evict one.
    *
    * @return false if the piece is not present, and the sink was not called
    */
@@ -297,18 +304,17 @@ public final class CachedReplica {
             sink.accept(address, count);
           }
         };
-    // For a small file, a mapping would cost more.
-    for (boolean maps = file.size() >= PIECE_BYTES; true; maps = false) {
+    for (boolean maps = isMapped(); true; maps = false) {
       try {
         if (maps) {
-          region.read(offset, length, staging, ifPresent);
+          region.lent().read(offset, length, staging, ifPresent);
         } else {
           region.readUnmapped(offset, length, staging.address());
           ifPresent.accept(staging.address(), length);
         }
         return lent[0];
       } catch (FsException e) {
-        if (!lent[0] && (region.hasLostFile() || evicted)) {
+        if (!lent[0] && (region.lent().hasLostFile() || evicted)) {
           return false;
         }
         boolean lacksAddresses = maps && e.errno() == Errno.ENOMEM; // as under ulimit -v
@@ -319,7 +325,7 @@ public final class CachedReplica {
     }
   }
 
-  /** As {@link Region#passThrough}; null unless the replica is whole. */
+  /** As {@link Region#passThrough}; null unless the copy is whole. */
   public @Nullable BackingFile passThrough() {
     synchronized (this) {
       if (evicted || !isWhole()) {
@@ -328,7 +334,7 @@ public final class CachedReplica {
       passing++;
     }
     try {
-      return region.passThrough();
+      return region.lent().passThrough();
     } finally {
       synchronized (this) {
         passing--;
@@ -339,7 +345,7 @@ public final class CachedReplica {
 
   /** Whether programs have it open or mapped by passthrough. Evicting it would free nothing. */
   public boolean isUsedByKernel() {
-    return !evicted && region.slot().isDirect();
+    return !evicted && region.isDirect();
   }
 
   /** Whether a lost file could be restored from it. That of a cache is loaded again instead. */
@@ -362,15 +368,9 @@ public final class CachedReplica {
     owner.onHoldChanged(this);
   }
 
-  /** Gives an empty region the memory of this last copy, which is then evicted only as a whole. */
-  public void linkTo(LentRegion target) {
-    synchronized (owner) {
-      if (evicted || !isWhole()) {
-        throw new FsException(Errno.ESTALE, "the cached copy is gone");
-      }
-      linked = true;
-    }
-    target.link(region);
+  /** For a file of less than a piece, a mapping would cost more than it saves. */
+  boolean isMapped() {
+    return file.size() >= PIECE_BYTES;
   }
 
   boolean isHeld() {
@@ -415,7 +415,7 @@ public final class CachedReplica {
     return true;
   }
 
-  /** Returns false if the replica is held. Otherwise the caller frees the piece, or the replica. */
+  /** Returns false if the copy is held. Otherwise the caller frees the piece, or the copy. */
   synchronized boolean tryEvict(CachedPiece piece) {
     if (piece.is(State.EVICTED) || isHeld()) {
       return false;
@@ -429,7 +429,7 @@ public final class CachedReplica {
   }
 
   void free(CachedPiece piece) {
-    memory.free(startOf(piece.index), startOf(piece.index) + piece.bytes());
+    region.free(startOf(piece.index), startOf(piece.index) + piece.bytes());
     synchronized (this) {
       piece.freed = true;
       if (piece.arrival == null) {
@@ -448,11 +448,11 @@ public final class CachedReplica {
       assert unclaimed.contains(piece.index) == piece.is(State.ADMITTED) : piece.key();
       assert piece.arrival != null || !(piece.is(State.UNDER_WAY) || piece.freed) : piece.key();
       if (piece.is(State.PRESENT)) {
-        assert memory.mayHave(startOf(piece.index), piece.bytes()) : piece.key() + " has a hole";
+        assert region.mayHave(startOf(piece.index), piece.bytes()) : piece.key() + " has a hole";
         present += lengthOf(piece.index);
       }
     }
-    assert present == presentBytes && bytes == CachedReplicas.bytesOf(admitted()) : inode();
+    assert present == presentBytes && bytes == CachedPiece.bytesOf(admitted()) : inode();
     assert !lastCopy || canRestore() : "the last copy of " + inode() + " has lost a piece";
   }
 }

@@ -1,0 +1,125 @@
+package io.regionfs.cache;
+
+import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.data.IdleBuffers;
+import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+
+/** The threads and buffers of the fetches that somebody waits for. Safe for use by many threads. */
+final class FetchPool implements AutoCloseable {
+  static final Duration CLOSING = Duration.ofSeconds(10);
+
+  /** Further tasks of {@link #runAside} run in the threads that bring them. */
+  private static final int MOST_ASIDE = 2;
+
+  private final Environment environment;
+  private final IdleBuffers buffers;
+  private final AtomicInteger aside = new AtomicInteger();
+
+  /**
+   * Unbounded, because two hosts whose threads all wait for each other would stall. The threads of
+   * the mounts bound what is asked for.
+   */
+  private final Workers demanded;
+
+  private volatile Runnable onBufferIdle = () -> {};
+
+  @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
+  FetchPool(CacheHost host, int mostIdleBuffers) {
+    this.environment = host.environment();
+    this.demanded = new Workers(environment, "cache-fetch", Integer.MAX_VALUE);
+    this.buffers =
+        new IdleBuffers(() -> host.regions().newBuffer(CachedCopy.PIECE_BYTES), mostIdleBuffers);
+  }
+
+  /** Sets who sees to a later {@link #freeBuffers}. */
+  void whenBufferIsIdle(Runnable listener) {
+    onBufferIdle = listener;
+  }
+
+  /** Lends a registered buffer for a piece. */
+  void withBuffer(Consumer<TransferBuffer> use) {
+    try {
+      buffers.lend(use);
+    } finally {
+      onBufferIdle.run();
+    }
+  }
+
+  void freeBuffers() {
+    buffers.free();
+  }
+
+  Executor demanded() {
+    return demanded;
+  }
+
+  /** Runs a short task in another thread, unless several are at such tasks already. */
+  void runAside(Runnable task) {
+    Runnable counted =
+        () -> {
+          try {
+            task.run();
+          } finally {
+            aside.decrementAndGet();
+          }
+        };
+    if (aside.incrementAndGet() > MOST_ASIDE || !tryExecute(counted)) {
+      counted.run();
+    }
+  }
+
+  private boolean tryExecute(Runnable task) {
+    try {
+      demanded.execute(task);
+      return true;
+    } catch (RejectedExecutionException | OutOfMemoryError e) { // closed, or no thread can start
+      return false;
+    }
+  }
+
+  static FsException interrupted(InodeId file, InterruptedException e) {
+    return new FsException(Errno.EINTR, "interrupted while file " + file + " is fetched", e);
+  }
+
+  /** Waits for work on a file, and throws its failure. EINTR leaves the work running. */
+  void await(InodeId file, CompletableFuture<?> work) {
+    try {
+      environment.await(work);
+      work.getNow(null);
+    } catch (InterruptedException e) {
+      throw interrupted(file, e);
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof FsException cause && cause.errno() != Errno.EINTR
+          ? new FsException(cause.errno(), cause.detail(), cause)
+          : new FsException(Errno.EIO, "the fetch has ended: " + e.getCause(), e);
+    }
+  }
+
+  /** Completes when the task has ended for each item. */
+  static <T> CompletableFuture<Void> forEach(
+      Collection<T> items, Consumer<T> task, Executor threads) {
+    return CompletableFuture.allOf(
+        items.stream()
+            .map(item -> CompletableFuture.runAsync(() -> task.accept(item), threads))
+            .toArray(CompletableFuture<?>[]::new));
+  }
+
+  @Override
+  public void close() {
+    demanded.closeAndAwait(CLOSING);
+    buffers.close();
+  }
+}

@@ -1,0 +1,103 @@
+package io.regionfs.cache;
+
+import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.cache.copies.PieceClaim;
+import io.regionfs.model.Attributes;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Admits pieces, and has the {@link Fetch} of each copy that awaits some. Thread-safe. */
+final class Fetches {
+  /** After this time without a read, a fetch ends and forgets its peers. */
+  private static final Duration IDLE = Duration.ofSeconds(10);
+
+  private final FetchContext context;
+  private final CacheHost host;
+
+  /** By the numbers of their copies. */
+  private final Map<Long, Fetch> running = new ConcurrentHashMap<>();
+
+  /** Has all copies that await pieces, or have none. */
+  private final Set<CachedCopy> unfinished = Collections.synchronizedSet(new LinkedHashSet<>());
+
+  private volatile Consumer<CachedCopy> onAdmitted = copy -> {};
+
+  Fetches(FetchContext context) {
+    this.context = context;
+    this.host = context.host();
+  }
+
+  void whenAdmitted(Consumer<CachedCopy> listener) {
+    onAdmitted = listener;
+  }
+
+  /** As {@link CachedCopies#admit}. The bytes come when the {@link Fetch} is asked. */
+  @Nullable CachedCopy admit(PieceClaim claim) {
+    if (!host.lends() || host.memory().isDraining()) {
+      return null;
+    }
+    CachedCopy copy = host.cached().admit(claim, describe(claim.file(), claim.first()));
+    if (copy != null) {
+      unfinished.add(copy);
+      onAdmitted.accept(copy);
+    }
+    return copy;
+  }
+
+  /** Null without an origin. A duplicate stops being one if its bytes have to come from there. */
+  private CachedCopy.@Nullable OfCache describe(Attributes file, int piece) {
+    if (!file.hasOrigin()) {
+      return null;
+    }
+    Peers peers = context.peers();
+    boolean keeps = peers.keeps(file, piece);
+    boolean first =
+        keeps && (peers.isSpread(file) || !peers.tracker().knowsOther(file.inode(), peers.self()));
+    return new CachedCopy.OfCache(host.cacheOf(file.inode()), !first, keeps);
+  }
+
+  Fetch fetchOf(CachedCopy copy) {
+    Fetch known = running.get(copy.number());
+    if (known != null) {
+      return known;
+    }
+    FetchQueue queue = context.queues().of(copy.file());
+    return running.computeIfAbsent(
+        copy.number(), number -> new Fetch(context, copy, queue, () -> running.remove(number)));
+  }
+
+  boolean isFetching(CachedCopy copy) {
+    return running.containsKey(copy.number());
+  }
+
+  /** Frees what finished fetches have left. Returns whether fetches remain. */
+  boolean sweep() {
+    long since = context.environment().nanos() - IDLE.toNanos();
+    running.values().forEach(fetch -> fetch.endIfIdle(since));
+    for (CachedCopy copy : List.copyOf(unfinished)) {
+      unfinished.remove(copy);
+      if (!copy.isWhole() && !copy.isEvicted() && !isFetching(copy)) {
+        host.cached().releaseIfUnused(copy, since);
+      }
+      if (!copy.isEvicted() && (copy.bytes() == 0 || copy.awaitsAny())) {
+        unfinished.add(copy);
+      }
+    }
+    if (running.isEmpty()) {
+      context.pool().freeBuffers();
+    }
+    return !running.isEmpty();
+  }
+
+  /** The threads are closed, so pieces that they have not begun never come. */
+  void abandon() {
+    running.values().forEach(Fetch::abandon);
+  }
+}
