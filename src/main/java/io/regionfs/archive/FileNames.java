@@ -1,11 +1,24 @@
 package io.regionfs.archive;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Splits the name of a file in an archive into the names of directories and its own. */
 public final class FileNames {
+  private static final Pattern DIGITS = Pattern.compile("\\d+");
+
+  /** Puts {@code step-900} before {@code step-1000}. */
+  public static final Comparator<String> BY_NUMBERS =
+      Comparator.comparing(
+          path ->
+              DIGITS
+                  .matcher(path)
+                  .replaceAll(run -> "0".repeat(Math.max(0, 255 - run.group().length())) + "$0"));
+
   private FileNames() {}
 
   /**
@@ -37,6 +50,22 @@ public final class FileNames {
    */
   public static String parent(String path) {
     return path.substring(0, Math.max(0, path.lastIndexOf('/')));
+  }
+
+  /** The path itself, and its directories below the one that was saved. */
+  public static Stream<String> upwards(String path) {
+    return Stream.iterate(path, at -> !at.isEmpty(), FileNames::parent);
+  }
+
+  /** Whether the path is this entry, or lies below it. */
+  public static boolean isIn(String path, String entry) {
+    return entry.isEmpty() || path.equals(entry) || path.startsWith(entry + "/");
+  }
+
+  /** The same for all siblings whose names differ only in their numbers. */
+  public static String stem(String path) {
+    int name = path.lastIndexOf('/') + 1;
+    return path.substring(0, name) + DIGITS.matcher(path.substring(name)).replaceAll("\0");
   }
 
   /** As {@link #of}. */

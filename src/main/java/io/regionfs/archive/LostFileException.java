@@ -10,6 +10,6 @@ public final class LostFileException extends IOException {
   public LostFileException(String name) {
     super(
         (name.isEmpty() ? "the directory" : NativeText.shown(name))
-            + " cannot be read: Input/output error: if its host is only slow or cut off, wait for it; if the host is lost, 'regionfs load --overwrite' brings back the stored copy; without one, remove the whole checkpoint that the file belongs to");
+            + " cannot be read: Input/output error: if its host is only slow or cut off, wait for it; if the host is lost, save again, or move the checkpoint that the file belongs to out of the directory; 'regionfs load' into a new directory gives the last stored one");
   }
 }

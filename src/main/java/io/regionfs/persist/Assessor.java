@@ -1,51 +1,54 @@
 package io.regionfs.persist;
 
-import static java.util.stream.Collectors.toSet;
+import static io.regionfs.persist.Lists.only;
 
+import io.regionfs.archive.FileNames;
 import io.regionfs.archive.FileStatus;
+import io.regionfs.persist.Activity.Seen;
+import io.regionfs.persist.Manifest.Assessment;
+import io.regionfs.posix.NativeText;
 import java.io.IOException;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
-import org.jspecify.annotations.Nullable;
 
-/** Gives each state of one directory its {@link Manifest.Assessment}. For one thread at a time. */
+/** Gives each state of one directory its {@link Assessment}. For one thread at a time. */
 final class Assessor {
   final Activity activity;
-  private final QuietRule rule;
-
-  /** The times of closed files that looks have seen. One that is gone shows a further save. */
-  private final NavigableSet<Instant> witnessed = new TreeSet<>();
-
   private Saves saves = Saves.NONE;
-  private List<Manifest.Entry> lastSave = List.of();
-  private boolean isLastWhole;
-  private @Nullable Manifest recent;
-  private long skipped;
+  private Manifest newest = Manifest.NONE;
+  private Manifest base = Manifest.NONE;
+  private boolean hadLarge;
+  private Instant unrestSince = Instant.MAX;
   private volatile JobState job = JobState.RUNNING;
   private volatile Instant ended = Instant.MAX;
 
+  /** The generation that was the newest at this job's start, and its saves after that start. */
+  private Map<Long, Saves> started = Map.of();
+
+  /** A state that is {@code lacking} a file must not be stored. */
+  record Verdict(Assessment assessment, boolean isWriting, Optional<String> lacking) {}
+
   Assessor(QuietRule rule) {
-    this.rule = rule;
     this.activity = new Activity(rule);
   }
 
-  /** What a job has resumed from counts as finished. */
-  void onLoaded(Restore restore, Target target) throws IOException {
+  /** What a job has resumed from is at rest. Only a start without a doubt allows the next skip. */
+  void onLoaded(Restore restore) throws IOException {
+    Manifest last = restore.newest().manifest().orElseThrow();
     activity.startFrom(restore.manifest());
-    skipped = restore.skips() ? restore.newest().number() : 0;
-    if (skipped == 0 && !restore.manifest().files().isEmpty()) {
-      new History(target).raise(restore.manifest(), Stability.FINAL);
+    boolean hasDoubt = !restore.doubt().isEmpty() || rules().unmarked().isPresent();
+    if (!restore.skips() && !last.files().isEmpty()) {
+      new History(restore.target()).raise(last, Stability.FINAL);
     }
-    Manifest newest = restore.newest().manifest().orElseThrow();
-    newest.assessment().ifPresent(last -> activity.leftOut = last.unfinished());
-    continueFrom(newest, new History(target));
+    History history = new History(restore.target());
+    Saves known = history.savesOf(last).withSkips(hasDoubt ? 1 : 0);
+    long number = last.generation();
+    started = Map.of(number, restore.skips() ? known.withSkipped(number) : known);
+    continueFrom(last, history);
   }
 
   /** For any thread. */
@@ -55,63 +58,69 @@ final class Assessor {
   }
 
   /** The next states follow this generation. */
-  void continueFrom(Manifest newest, History history) throws IOException {
-    activity.startFrom(newest);
-    saves = history.savesOf(newest);
-    saves = skipped == newest.generation() ? saves.withSkipped(skipped) : saves;
-    Optional<Manifest> last = history.read(saves.last(), newest);
-    isLastWhole = last.filter(one -> history.stabilityOf(one).isWhole()).isPresent();
-    lastSave = last.map(history::finishedPart).map(Manifest::entries).orElse(List.of());
-    activity.saved = lastSave.stream().map(Manifest.Entry::name).collect(toSet());
-    boolean isRecent = history.stabilityOf(newest) == Stability.RECENT;
-    recent = isRecent && skipped != newest.generation() ? newest : null;
-    if (saves.last() == newest.generation()) {
-      witnessed.clear();
+  void continueFrom(Manifest last, History history) throws IOException {
+    saves = started.getOrDefault(last.generation(), history.savesOf(last));
+    if (activity.seen.isEmpty()) {
+      activity.startFrom(last);
+      var unrest = last.assessment().filter(any -> saves.last() != last.generation());
+      unrestSince = unrest.map(Assessment::since).orElse(Instant.MAX);
     }
+    newest = last;
+    base = history.finishedPart(history.read(saves.last(), last).orElse(Manifest.NONE));
+    hadLarge = hasLarge(base) || hasLarge(history.read(saves.replaced(), last).orElse(base));
   }
 
-  SaveRules.Verdict look(Collection<FileStatus> names, Map<String, Instant> missing, Instant now) {
-    activity.look(names, now);
-    Changes changes = new Changes(activity, missing.keySet(), lastSave, rule);
-    Activity.Seen only = changes.fresh.size() == 1 ? changes.fresh.get(0) : null;
-    if (recent != null
-        && only != null
-        && only.wasTruncated
-        && only.began.isAfter(recent.header().time())) {
-      // The next save shows that this one was finished, although no pause has followed it.
-      saves = saves.withFinished(recent.generation(), true);
-      lastSave = recent.entries();
-      isLastWhole = true;
-      witnessed.clear();
-      changes = new Changes(activity, missing.keySet(), lastSave, rule);
-    }
-    Changes.only(changes.fresh, one -> !one.isOpen).forEach(one -> witnessed.add(one.modified));
-    boolean runs = now.isBefore(ended);
-    return new SaveRules(changes, missing, rule, runs ? JobState.RUNNING : job, runs ? now : ended)
-        .judge(saves.skips() > 0, witnessed);
+  private static boolean hasLarge(Manifest one) {
+    return one.files().stream().anyMatch(f -> !f.log() && f.file().size() >= Activity.LARGE_BYTES);
   }
 
-  Manifest.Assessment assess(SaveRules.Verdict verdict, long generation) {
-    SaveRules state = verdict.state();
-    Stability stability = verdict.stability();
-    Changes changes = state.changes();
-    Saves next = changes.gone.isEmpty() ? saves : saves.withLastReplaced();
-    if (stability.isWhole() || verdict.hasNewSave()) {
-      next = next.withFinished(generation, verdict.hasNewSave());
+  private SaveRules rules() {
+    return new SaveRules(activity, base, newest.header().time(), hadLarge);
+  }
+
+  /** Assesses the names as generation {@code next}. {@code missing} says since when. */
+  Verdict look(Collection<FileStatus> names, Map<String, Instant> missing, Instant at, long next) {
+    JobState state = at.isBefore(ended) ? JobState.RUNNING : job;
+    boolean runs = state == JobState.RUNNING;
+    Instant now = Activity.earlier(at, ended);
+    activity.look(names, missing, now);
+    SaveRules rules = rules();
+    if (saves.last() != newest.generation()
+        && started.get(newest.generation()) == null
+        && rules.hasFinished(newest)) {
+      saves = saves.withRest(newest.generation(), true);
+      base = newest;
+      rules = rules();
     }
-    long fallback = 0;
-    Set<Instant> late = verdict.unfinished().stream().map(one -> one.modified).collect(toSet());
-    if (stability == Stability.PARTIAL) {
-      boolean hasOthers = !rule.hasMarkers() && changes.fresh.size() > verdict.unfinished().size();
-      boolean isHere = hasOthers || changes.isUndoneWithout(verdict.added());
-      fallback = changes.saved.isEmpty() || isHere ? generation : next.last();
-    } else if (next.last() != generation && isLastWhole && !changes.saved.isEmpty()) {
-      // The save may be finished. So it is given up only if it is the only one, and only once.
-      fallback = saves.skips() == 0 && late.containsAll(witnessed) ? saves.last() : 0;
+    boolean hasLost = rules.fresh.stream().anyMatch(one -> missing.containsKey(one.name));
+    boolean isCut = state == JobState.KILLED || (state == JobState.FAILED && hasLost);
+    int skips = rules.marker.filter(rules::isFresh).isPresent() ? 0 : saves.skips();
+    String half = rules.unmarked().filter(rules::isNew).filter(any -> skips == 0).orElse("/");
+    List<Seen> restless = runs || isCut ? rules.restless(now, runs) : List.of();
+    List<Seen> unrest = only(restless, one -> !FileNames.isIn(one.name, half));
+    unrestSince = unrest.isEmpty() ? Instant.MAX : Activity.earlier(unrestSince, now);
+
+    Saves kept = rules.hasReplaced ? saves.withLastReplaced() : saves;
+    Set<String> leftOut = half.equals("/") ? Set.of() : Set.of(half);
+    List<Seen> open = only(restless, one -> one.isOpen);
+    Stability rank = runs || state == JobState.SUCCEEDED ? Stability.QUIET : Stability.FINAL;
+    String reason = leftOut.isEmpty() ? "" : half + " lacked the marker";
+    if (unrest.isEmpty()) {
+      var added =
+          only(rules.fresh, f -> !missing.containsKey(f.name) && !FileNames.isIn(f.name, half));
+      kept = kept.withRest(next, !added.isEmpty() || rules.hasReplaced).withSkips(skips);
+    } else {
+      reason =
+          open.isEmpty()
+              ? unrest.get(0).name + " had just changed"
+              : open.get(0).name + " was being written";
     }
-    Duration work = rule.hasMarkers() ? Duration.ZERO : verdict.span();
-    Instant now = state.now();
-    return new Manifest.Assessment(
-        stability, verdict.reason(), now.minus(work), now, fallback, verdict.added(), next);
+    rank = !unrest.isEmpty() || (runs && rules.counted.isEmpty()) ? Stability.RECENT : rank;
+    rank = open.isEmpty() && leftOut.isEmpty() ? rank : Stability.PARTIAL;
+    long fallback = reason.isEmpty() || kept.skips() > 0 ? 0 : kept.last();
+    Instant since = Activity.earlier(unrestSince, now);
+    var result =
+        new Assessment(rank, NativeText.shown(reason), since, now, fallback, leftOut, kept);
+    return new Verdict(result, open.stream().anyMatch(one -> one.isLarge), rules.lacking(missing));
   }
 }

@@ -64,7 +64,7 @@ public final class Copier implements AutoCloseable {
       mailbox = Mailbox.make(directory, target);
       mailbox.claim(Mailbox.presenceOf(host));
     }
-    List<String> names = Changes.only(mailbox.names(), name -> name.startsWith(Mailbox.word(host)));
+    List<String> names = Lists.only(mailbox.names(), name -> name.startsWith(Mailbox.word(host)));
     for (String name : names) {
       String order = name.replaceFirst("\\.[^.]*$", "");
       if (name.endsWith(Mailbox.CALL)) {

@@ -19,6 +19,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -29,6 +30,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -192,6 +194,33 @@ public final class DirectoryTarget implements Target {
       throw e;
     } catch (FileSystemException e) {
       return false; // filesystems without hard links give many different errors
+    }
+  }
+
+  @Override
+  public void setCurrent(Optional<String> directory) throws IOException {
+    Path link = top.resolve(Keys.CURRENT);
+    String old = Files.isSymbolicLink(link) ? Files.readSymbolicLink(link).toString() : "";
+    boolean isOurs = old.startsWith(Keys.FILES) && Keys.passOf(old).isPresent();
+    if (directory.orElse("").equals(old)
+        || (!isOurs && Files.exists(link, LinkOption.NOFOLLOW_LINKS))) {
+      return;
+    }
+    Path next = top.resolve(Keys.PLANS + Keys.CURRENT);
+    Files.deleteIfExists(next);
+    if (directory.isPresent() && makeSymlink(next, directory.get())) {
+      Files.move(next, link, StandardCopyOption.ATOMIC_MOVE);
+    } else {
+      Files.deleteIfExists(link);
+    }
+  }
+
+  private static boolean makeSymlink(Path link, String content) throws IOException {
+    try {
+      Files.createSymbolicLink(link, Path.of(content));
+      return true;
+    } catch (FileSystemException e) {
+      return false; // as for hard links
     }
   }
 

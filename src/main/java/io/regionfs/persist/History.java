@@ -3,22 +3,15 @@ package io.regionfs.persist;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**
- * The stability of a target's generations. It can rise after a manifest was written, when the
- * directory stays as it was. An empty key then says so, because another generation would displace
- * one that differs.
- */
+/** The stability of generations. If it rises after a manifest was written, an empty key says so. */
 public final class History {
   private static final Pattern MARK =
       Pattern.compile(Keys.PLANS + "(\\d{8,18})-\\p{XDigit}{16}\\.(?:recent|final|quiet)");
@@ -66,33 +59,27 @@ public final class History {
   Saves savesOf(Manifest manifest) throws IOException {
     Manifest.Assessment written = manifest.header().assessment();
     Saves saves = written == null ? null : written.saves();
-    if (written != null && saves != null) {
-      return saves.withRaised(manifest.generation(), written, stabilityOf(manifest));
+    if (saves != null) {
+      return stabilityOf(manifest).isWhole() ? saves.withRest(manifest.generation(), true) : saves;
     }
     saves = Saves.NONE; // earlier releases have noted none
     for (long number : Generation.numbers(target).headSet(manifest.generation(), true)) {
       var one = read(number, manifest).filter(any -> !any.files().isEmpty());
       if (one.isPresent() && stabilityOf(one.get()).isWhole()) {
-        saves = saves.withFinished(number, true);
+        saves = saves.withRest(number, true);
       }
     }
     return saves;
   }
 
-  /** Without the names that an unfinished save has added. */
+  /** Without the directory that lacks its marker. */
   Manifest finishedPart(Manifest manifest) {
-    Set<String> added = manifest.assessment().map(Manifest.Assessment::unfinished).orElse(Set.of());
-    Predicate<String> isAdded = name -> Changes.upwards(name).anyMatch(added::contains);
-    List<Manifest.Entry> entries = new ArrayList<>(manifest.entries());
-    entries.removeIf(entry -> isAdded.test(entry.name()));
-    entries.removeIf(entry -> isAdded.test(Objects.requireNonNullElse(entry.file().sameAs(), "")));
-    return stabilityOf(manifest).isWhole() ? manifest : new Manifest(manifest.header(), entries);
+    var half = manifest.assessment().filter(any -> !stabilityOf(manifest).isWhole());
+    return manifest.without(half.map(Manifest.Assessment::unfinished).orElse(Set.of()));
   }
 
   /**
-   * The generation from whose finished part a job resumes, if not from all of the newest.
-   *
-   * @param mostLost for how long the job may have been writing what is given up
+   * Empty if a job gets all of the newest generation, as after more unrest than {@code mostLost}.
    */
   Optional<Manifest> fallback(Manifest newest, Duration mostLost) throws IOException {
     Manifest.Assessment last = newest.header().assessment();

@@ -14,6 +14,7 @@ import java.util.regex.Pattern;
  * generation's number and a random one.
  *
  * <pre>
+ * current                            a symlink to the files of the newest generation at rest
  * manifests/00000007.jsonl           generation 7 is complete
  * plans/00000007-RANDOM              a line "SIZE KEY" for each file that the pass may write
  * plans/00000007-RANDOM.quiet        generation 7 has turned out quiet, see {@link History}
@@ -23,6 +24,7 @@ import java.util.regex.Pattern;
  * </pre>
  */
 final class Keys {
+  static final String CURRENT = "current";
   static final String MANIFESTS = "manifests/";
   static final String PLANS = "plans/";
   static final String FILES = "files/";
@@ -54,6 +56,11 @@ final class Keys {
 
   static String manifest(long generation) {
     return String.format(Locale.ROOT, "%s%08d.jsonl", MANIFESTS, generation);
+  }
+
+  /** A pattern for people, which matches the directories of a generation's files. */
+  static String filesOf(Target target, long generation) {
+    return String.format(Locale.ROOT, "%s/%s%08d-*", target, FILES, generation);
   }
 
   static String newPass(long generation) {

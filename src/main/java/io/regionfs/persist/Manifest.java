@@ -2,11 +2,14 @@ package io.regionfs.persist;
 
 import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.Digest;
+import io.regionfs.archive.FileNames;
 import io.regionfs.posix.NativeText;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,6 +18,10 @@ import org.jspecify.annotations.Nullable;
  * @param entries sorted by name, beginning with the directory itself
  */
 public record Manifest(Header header, List<Entry> entries) {
+  /** Stands for a generation that does not exist. */
+  static final Manifest NONE =
+      new Manifest(new Header(0, "", "", "", Instant.EPOCH, 1, null, List.of()), List.of());
+
   /**
    * @param pass that has written it, see {@link Keys}
    * @param previous the pass of the generation before; empty if there is none
@@ -48,6 +55,16 @@ public record Manifest(Header header, List<Entry> entries) {
       this(generation, pass, previous, source, time, keep, assessment, hosts, "");
     }
 
+    /**
+     * Whether this state is at rest but for a directory without its marker, and an earlier manifest
+     * does not say so. Only a manifest can name that directory.
+     */
+    boolean settles(Manifest earlier) {
+      return assessment != null
+          && assessment.fallback == generation
+          && earlier.assessment().filter(old -> old.fallback == earlier.generation()).isEmpty();
+    }
+
     Header withPass(String other) {
       return new Header(generation, other, previous, source, time, keep, assessment, hosts, path);
     }
@@ -56,7 +73,7 @@ public record Manifest(Header header, List<Entry> entries) {
   /**
    * @param stability when it was written; {@link History} knows if it has risen since
    * @param reason why it is not quiet, for people
-   * @param since when the unfinished save began; {@code written} is when it ended
+   * @param since when the unrest began; {@code written} is until when it was seen
    * @param fallback the generation that a job loads in place of this one; 0 if there is none
    * @param unfinished the names that a fallback to this generation leaves out
    * @param saves null if 0.7.0 has written it
@@ -74,7 +91,7 @@ public record Manifest(Header header, List<Entry> entries) {
    * @param key where the bytes of a regular file are; empty for other entries
    * @param checksum of those bytes
    * @param growing whether a program was still appending to the file
-   * @param log whether the file was seen to be a log, see {@link Activity}
+   * @param log whether the file was seen to be a log or a database, see {@link SaveRules}
    * @param version of the bytes in their mount; empty if they had none
    * @param home the host that stored them; empty if that is not known
    */
@@ -135,6 +152,16 @@ public record Manifest(Header header, List<Entry> entries) {
     return entries.stream().filter(Entry::growing).map(Entry::name).map(NativeText::shown).toList();
   }
 
+  /** Without these names, what lies below them, and further names of those files. */
+  Manifest without(Set<String> names) {
+    Predicate<String> stays = name -> FileNames.upwards(name).noneMatch(names::contains);
+    return new Manifest(
+        header,
+        Lists.only(
+            entries,
+            one -> stays.test(one.name()) && stays.test(Objects.toString(one.file.sameAs(), ""))));
+  }
+
   /** The same state, as the generation after another. */
   Manifest repeatedAfter(Manifest newest, String source, @Nullable Assessment state) {
     long number = newest.generation() + 1;
@@ -161,8 +188,14 @@ public record Manifest(Header header, List<Entry> entries) {
 
   /** The directory of the target that has all regular files under their paths, if there is one. */
   public Optional<String> directory() {
-    String directory = Keys.FILES + header.pass;
-    boolean hasAll = files().stream().allMatch(entry -> entry.key.startsWith(directory + "/"));
-    return hasAll && !files().isEmpty() ? Optional.of(directory) : Optional.empty();
+    List<Entry> files = files();
+    return files.stream()
+        .findFirst()
+        .flatMap(entry -> Keys.passOf(entry.key))
+        .map(pass -> Keys.FILES + pass)
+        .filter(
+            top ->
+                files.stream()
+                    .allMatch(one -> one.key.equals(top + "/" + NativeText.shown(one.name()))));
   }
 }

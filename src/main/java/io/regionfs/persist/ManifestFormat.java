@@ -165,7 +165,7 @@ final class ManifestFormat {
 
   private static void putXattrs(JsonObject json, Map<String, byte[]> xattrs) {
     JsonArray all = new JsonArray();
-    for (var xattr : Changes.only(xattrs.entrySet(), any -> !Lineage.isMark(any.getKey()))) {
+    for (var xattr : Lists.only(xattrs.entrySet(), any -> !Lineage.isMark(any.getKey()))) {
       if (!PORTABLE_XATTR.matcher(xattr.getKey()).lookingAt()) {
         continue;
       }
@@ -248,7 +248,10 @@ final class ManifestFormat {
 
   private static Manifest.Assessment assessment(JsonObject json) {
     return new Manifest.Assessment(
-        Stability.of(field(json, "state").getAsString()).orElse(Stability.RECENT),
+        Arrays.stream(Stability.values())
+            .filter(one -> one.word().equals(field(json, "state").getAsString()))
+            .findAny()
+            .orElse(Stability.RECENT),
         field(json, "reason").getAsString(),
         Instant.parse(field(json, "since").getAsString()),
         Instant.parse(field(json, "written").getAsString()),

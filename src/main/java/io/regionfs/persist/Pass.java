@@ -210,7 +210,7 @@ final class Pass {
         .entrySet()
         .removeIf(one -> copiers.order(one.getKey(), () -> orderOf(one.getValue())));
     workers.forEach(
-        Changes.only(missing, item -> unordered.containsKey(item.file().home())),
+        Lists.only(missing, item -> unordered.containsKey(item.file().home())),
         item -> send(item, sent));
     Map<String, Digest> done = copiers.await();
     for (Item item : missing) {

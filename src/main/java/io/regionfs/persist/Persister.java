@@ -130,7 +130,7 @@ public final class Persister implements AutoCloseable {
   public void onLoaded(Restore restore) throws IOException {
     filesystem = FilesAt.stat(NativeText.of(directory.toRealPath())).filesystem();
     own = restore.newest();
-    assessor.onLoaded(restore, target);
+    assessor.onLoaded(restore);
   }
 
   /** For any thread. */
@@ -143,11 +143,16 @@ public final class Persister implements AutoCloseable {
   public Advice look() throws IOException {
     try (Lineage lineage = new Lineage(directory)) {
       Instant now = clock.instant();
-      var verdict = assessor.look(namesBelow(lineage.directory()), missing.since(), now);
-      if (verdict.unfinished().stream().anyMatch(one -> one.isOpen && one.isLarge())) {
+      var verdict =
+          assessor.look(
+              namesBelow(lineage.directory()),
+              missing.since(),
+              now,
+              numberOf(Optional.ofNullable(own)) + 1);
+      if (verdict.isWriting()) {
         return Advice.WAIT;
       }
-      return verdict.stability().isWhole() ? Advice.PASS : Advice.NONE;
+      return verdict.assessment().stability().isWhole() ? Advice.PASS : Advice.NONE;
     }
   }
 
@@ -205,12 +210,11 @@ public final class Persister implements AutoCloseable {
     boolean differs = false;
     for (Activity.Seen file : assessor.activity.seen.values()) {
       boolean hasFailed = !file.isDirectory && file.name.equals(failure.name());
-      if (hasFailed) {
-        assessor.activity.onBusy(file, start);
-      }
-      boolean isSuspect = file.isLog && file.isLarge() && file.ended.isAfter(start);
-      if (isLastResort ? hasFailed || isSuspect : hasFailed && file.isLog) {
+      boolean isDatabase = file.isLog || (file.isOpen && !file.wasTruncated && file.isSteady);
+      boolean isSuspect = file.isLog && file.isLarge && file.active.isAfter(start);
+      if (isLastResort ? hasFailed || isSuspect : hasFailed && isDatabase) {
         differs |= missing.addBusy(file.name, failure);
+        file.isLog |= isDatabase;
       }
     }
     return differs;
@@ -221,7 +225,7 @@ public final class Persister implements AutoCloseable {
     Instant time = recent.manifest.header().time();
     if (look() != Advice.PASS
         || assessor.activity.seen.values().stream()
-            .anyMatch(one -> !one.isLog && !one.isDirectory && one.ended.isAfter(time))) {
+            .anyMatch(one -> !one.isLog && !one.isDirectory && one.active.isAfter(time))) {
       return recent;
     }
     Stability raised = new History(target).raise(recent.manifest, Stability.QUIET);
@@ -325,13 +329,13 @@ public final class Persister implements AutoCloseable {
       requireWhole(snapshot, trusted);
       Stability state = Objects.requireNonNull(header.assessment()).stability();
       var standIns =
-          Changes.only(
+          Lists.only(
               trusted.map(Manifest::files).orElse(List.of()),
               entry -> absent.contains(entry.name()) && reusable.contains(entry));
       var draft = new Pass.Draft(header, snapshot, assessor.activity.logs(), standIns);
       try {
         Pass pass = new Pass(draft, reusable, target, workers);
-        if (trusted.isEmpty() || !pass.repeats(trusted.get())) {
+        if (trusted.isEmpty() || !pass.repeats(trusted.get()) || header.settles(trusted.get())) {
           return prune(write(pass, sent), true, state, snapshot.warnings());
         }
         versions.note(base.orElseThrow(), trusted.get(), pass.versions());
@@ -358,9 +362,9 @@ public final class Persister implements AutoCloseable {
     for (String name : missing.since().keySet()) {
       FileStatus.of(root, name).ifPresent(names::add);
     }
-    SaveRules.Verdict verdict = assessor.look(names, missing.since(), time);
-    if (!verdict.lacking().isEmpty()) {
-      throw missing.failure(verdict.lacking().get(0).name);
+    Assessor.Verdict verdict = assessor.look(names, missing.since(), time, numberOf(base) + 1);
+    if (verdict.lacking().isPresent()) {
+      throw missing.failure(verdict.lacking().get());
     }
     Optional<Manifest> previous = base.flatMap(Generation::manifest);
     Stream<String> hosts = MountAttributes.hosts(root).stream().map(MountAttributes.Host::name);
@@ -371,7 +375,7 @@ public final class Persister implements AutoCloseable {
         source,
         time,
         keep(previous),
-        assessor.assess(verdict, numberOf(base) + 1),
+        verdict.assessment(),
         HostOrder.of(Stream.concat(hosts, snapshot.files().stream().map(HeldFile::home))),
         RecordedPath.of(directory, root, previous));
   }

@@ -26,13 +26,16 @@ record Pruner(Target target, Workers workers) {
   private static final Pattern PLANNED = Pattern.compile("(?m)^(\\d{1,18}) (.+)$");
 
   /**
-   * Keeps this generation, all later ones, {@code keep - 1} earlier ones, and its {@link Saves}.
+   * Keeps this generation, all later ones, {@code keep - 1} earlier ones, its {@link Saves}, and
+   * the newest whole one, to which the target's link then leads.
    */
   void prune(Manifest newest, int keep) throws IOException {
     List<Manifest> kept = new ArrayList<>(List.of(newest));
     List<IOException> refusals = new ArrayList<>();
     History history = new History(target);
     Saves saves = history.savesOf(newest);
+    Predicate<Manifest> isWhole = one -> history.stabilityOf(one).isWhole();
+    List<Generation> unneeded = new ArrayList<>();
     for (long number :
         Generation.numbers(target).headSet(newest.generation(), false).descendingSet()) {
       Generation older = Generation.read(target, number).orElse(null);
@@ -41,12 +44,27 @@ record Pruner(Target target, Workers workers) {
       }
       if (kept.size() < keep && older.manifest().isEmpty()) {
         throw new IOException(
-            older.problem() + ": remove it, or wait until newer generations displace it");
+            "%s: move it and %s out of the target, or wait until newer generations displace it"
+                .formatted(older.problem(), Keys.filesOf(target, number)));
       }
       if (kept.size() < keep
           || (saves.has(number) && older.manifest().isPresent())
-          || !older.hasMark()
-          || !attempt(target::delete, Keys.manifest(number), refusals)) {
+          || (older.manifest().filter(isWhole).isPresent() && kept.stream().noneMatch(isWhole))
+          || !older.hasMark()) {
+        older.manifest().ifPresent(kept::add);
+      } else {
+        unneeded.add(older);
+      }
+    }
+    // A single pass right after a save is not known to be at rest, but may be all that there is.
+    Optional<Manifest> only =
+        Optional.of(newest)
+            .filter(one -> saves.last() == 0 && history.stabilityOf(one) == Stability.RECENT);
+    Optional<String> current =
+        kept.stream().filter(isWhole).findFirst().or(() -> only).flatMap(Manifest::directory);
+    attempt(any -> target.setCurrent(current), Keys.CURRENT, refusals);
+    for (Generation older : unneeded) {
+      if (!attempt(target::delete, Keys.manifest(older.number()), refusals)) {
         older.manifest().ifPresent(kept::add);
       }
     }
@@ -107,7 +125,7 @@ record Pruner(Target target, Workers workers) {
   /** A writer that has still seen the plan after its last file leaves that file to us. */
   private void deleteLateArrivals(List<String> missing) throws IOException {
     if (!missing.isEmpty()) {
-      workers.forEach(Changes.only(missing, target.list(Keys.FILES)::containsKey), target::delete);
+      workers.forEach(Lists.only(missing, target.list(Keys.FILES)::containsKey), target::delete);
     }
   }
 

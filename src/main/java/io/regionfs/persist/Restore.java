@@ -1,5 +1,6 @@
 package io.regionfs.persist;
 
+import io.regionfs.archive.FileNames;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.TreeLoader;
 import io.regionfs.archive.Workers;
@@ -9,10 +10,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
 
 /**
  * A generation that is chosen to be loaded.
@@ -50,14 +54,15 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
     return before == null
         ? ": there is no other generation, so copy what you need from %s/%s, and go on with a new target"
             .formatted(target, Keys.FILES)
-        : ": 'regionfs load --generation %d' loads the one before; for 'run' to go on from it, move %s out of the target"
-            .formatted(before, manifest);
+        : ": 'regionfs load --generation %d' loads the one before; for 'run' to go on from it, move %s and %s out of the target"
+            .formatted(before, manifest, Keys.filesOf(target, unusable.get().number()));
   }
 
   /**
-   * What a job resumes from: this generation, or the state before its unfinished save.
+   * What a job resumes from: this generation or the last one at rest, less a directory that lacks
+   * its marker.
    *
-   * @param mostLost for how long the job may have been writing what is given up
+   * @param mostLost the longest unrest that is given up
    */
   public Restore resumable(Duration mostLost) throws IOException {
     History history = new History(target);
@@ -72,21 +77,74 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
     return whole.generation() != newest.number() || !whole.equals(manifest);
   }
 
-  /** Repeats this generation as the newest, and as a finished one. Returns the new number. */
-  public long promote() throws IOException {
+  /**
+   * Repeats this generation as the newest, and as one at rest. Pruning keeps the generation itself
+   * and the one that was the newest. Returns the new number.
+   *
+   * @param omitted paths that the new generation lacks
+   */
+  public long promote(List<String> omitted) throws IOException {
     Manifest last = newest.manifest().orElseThrow(() -> new IOException(newest.problem()));
+    Set<String> names = new HashSet<>();
+    for (String path : omitted) {
+      var found =
+          Lists.only(
+              manifest.entries(),
+              one -> NativeText.shown(one.name()).equals(path.replaceFirst("/+$", "")));
+      if (found.isEmpty() || found.get(0).name().isEmpty()) {
+        throw new RefusedException("generation %d has no path '%s'", manifest.generation(), path);
+      }
+      found.forEach(one -> names.add(one.name()));
+    }
     long number = last.generation() + 1;
-    Saves saves = new History(target).savesOf(last).withSkipped(last.generation());
-    Instant time = whole.header().time();
-    saves = saves.withFinished(number, true);
+    Saves saves = new History(target).savesOf(last).withSkipped(last.generation()).withSkips(0);
+    saves = saves.withRest(manifest.generation(), true).withRest(number, !names.isEmpty());
+    Instant time = manifest.header().time();
     var finished = new Manifest.Assessment(Stability.FINAL, "", time, time, 0, Set.of(), saves);
-    return GenerationWriter.commit(target, whole.repeatedAfter(last, "", finished))
-        .orElseThrow(GenerationWriter.OvertakenException::new)
-        .number();
+    Manifest repeated = manifest.without(names).repeatedAfter(last, "", finished);
+    Generation written =
+        GenerationWriter.commit(target, repeated)
+            .orElseThrow(GenerationWriter.OvertakenException::new);
+    target.setCurrent(repeated.directory());
+    return written.number();
   }
 
-  public Stability stability() throws IOException {
-    return new History(target).stabilityOf(manifest);
+  /**
+   * The paths to omit so that the rest can be loaded: each file that the target has lost or
+   * damaged, or its highest directory that has no other file. Empty if the target is not at fault.
+   */
+  public List<String> damaged(Progress failedLoad) {
+    Set<String> bad =
+        failedLoad.problems().stream()
+            .filter(problem -> problem.reason().contains(target + "/" + Keys.FILES))
+            .map(Progress.Problem::file)
+            .collect(Collectors.toCollection(TreeSet::new));
+    Set<String> needed =
+        manifest.files().stream()
+            .map(entry -> NativeText.shown(entry.name()))
+            .filter(name -> !bad.contains(name))
+            .flatMap(FileNames::upwards)
+            .collect(Collectors.toSet());
+    return bad.stream()
+        .map(
+            name ->
+                FileNames.upwards(name)
+                    .filter(at -> !needed.contains(at))
+                    .reduce(name, (lower, upper) -> upper))
+        .distinct()
+        .toList();
+  }
+
+  /** The paths of the stored generation that are not loaded. */
+  public List<String> leftOut() {
+    Set<String> names = whole.assessment().map(Manifest.Assessment::unfinished).orElse(Set.of());
+    return whole.equals(manifest) ? List.of() : names.stream().map(NativeText::shown).toList();
+  }
+
+  /** Why the generation may have half a checkpoint; empty if it is at rest. */
+  public String doubt() throws IOException {
+    boolean isWhole = new History(target).stabilityOf(whole).isWhole();
+    return whole.assessment().filter(any -> !isWhole).map(Manifest.Assessment::reason).orElse("");
   }
 
   /** The names of the generation's files that a directory has already. */

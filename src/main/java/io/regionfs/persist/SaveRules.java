@@ -1,278 +1,162 @@
 package io.regionfs.persist;
 
-import static io.regionfs.persist.Changes.BY_TIME;
-import static io.regionfs.persist.Changes.isIn;
-import static io.regionfs.persist.Changes.only;
-import static io.regionfs.persist.Stability.PARTIAL;
-import static io.regionfs.persist.Stability.QUIET;
-import static io.regionfs.persist.Stability.RECENT;
-import static java.util.Comparator.naturalOrder;
+import static io.regionfs.archive.FileNames.isIn;
+import static io.regionfs.archive.FileNames.parent;
+import static io.regionfs.archive.FileNames.stem;
+import static io.regionfs.archive.FileNames.upwards;
+import static io.regionfs.persist.Lists.only;
+import static io.regionfs.persist.Lists.setOf;
+import static java.util.Comparator.comparing;
+import static java.util.stream.Collectors.groupingBy;
 
-import io.regionfs.archive.ArchivedFile;
+import io.regionfs.archive.FileNames;
 import io.regionfs.persist.Activity.Seen;
-import io.regionfs.posix.NativeText;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collections;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableSet;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
-/**
- * Says whether the last <em>save</em> in a directory is finished: the files that a job has made or
- * replaced in one burst. docs/persisting.md states the rules, and decision 62 their reasons.
- *
- * @param missing since when each file cannot be read
- * @param now not later than the job's end
- */
-record SaveRules(
-    Changes changes, Map<String, Instant> missing, QuietRule rule, JobState job, Instant now) {
-  private static final Duration AT_ONCE = Duration.ofMillis(500);
+/** Compares one look with the <em>base</em>, the last generation at rest. See decision 62. */
+final class SaveRules {
   private static final Duration LONGEST_SAVE = Duration.ofMinutes(15);
+  private static final Duration CLOSE_DELAY = Duration.ofMillis(500); // a mount reports closes late
 
-  /**
-   * @param unfinished the large files and directories of a save that is not known to be finished
-   * @param added what a load leaves out to undo that save
-   * @param hasNewSave whether a finished save is here that the generation lacks
-   * @param lacking the missing files without which this state must not be stored
-   */
-  record Verdict(
-      SaveRules state,
-      Stability stability,
-      String reason,
-      List<Seen> unfinished,
-      Set<String> added,
-      boolean hasNewSave,
-      List<Seen> lacking) {
-    /** For how long the unfinished save was being written. */
-    Duration span() {
-      var ends = unfinished.stream().map(one -> one.ended);
-      return Duration.between(state.start(unfinished), ends.max(naturalOrder()).orElse(state.now));
-    }
+  /** The large files without the logs. Small ones count until there is a large one. */
+  final List<Seen> counted;
+
+  final List<Seen> fresh;
+  final boolean hasReplaced;
+  final Optional<Seen> marker;
+  private final QuietRule rule;
+  private final Map<String, Seen> seen;
+  private final Set<String> baseNames;
+  private final Set<Instant> baseTimes;
+
+  /** The newest generation has the time {@code stored}. */
+  SaveRules(Activity activity, Manifest base, Instant stored, boolean hadLarge) {
+    rule = activity.rule;
+    seen = activity.seen;
+    baseNames = setOf(base.entries(), Manifest.Entry::name);
+    baseTimes = setOf(base.files(), entry -> entry.file().modified());
+    List<Seen> files = only(seen.values(), one -> !one.isDirectory);
+    marker = files.stream().filter(one -> one.isMarker).max(comparing(one -> one.changed));
+    var closed = only(files, one -> one.isLarge && !one.isOpen && !one.isLog && isFresh(one));
+    files.forEach(one -> one.isLog = !one.isMarker && (one.isLog || isLog(one, stored, closed)));
+    boolean hasLarge = hadLarge || files.stream().anyMatch(one -> one.isLarge && !one.isLog);
+    counted = only(files, one -> !one.isLog && (one.isLarge || !hasLarge));
+    fresh = only(counted, this::isFresh);
+    Set<Instant> times = setOf(files, one -> one.modified);
+    Set<String> logs = activity.logs();
+    var gone =
+        only(base.files(), f -> !logs.contains(f.name()) && !times.contains(f.file().modified()));
+    hasReplaced = gone.stream().anyMatch(f -> !hadLarge || f.file().size() >= Activity.LARGE_BYTES);
   }
 
-  /**
-   * @param hasSkipped whether a start has skipped a save since the last finished one
-   * @param closed the times at which files were closed since the last finished save
-   */
-  Verdict judge(boolean hasSkipped, NavigableSet<Instant> closed) {
-    var markers = only(changes.names.values(), one -> one.isMarker && !isOpen(one));
-    if (!markers.isEmpty()) {
-      return byMarker(Collections.max(markers, BY_TIME), hasSkipped && job.isOrderly());
-    }
-    // A pattern that never matches must not cost the job all its saves.
-    boolean lasts = !closed.isEmpty() && closed.first().plus(LONGEST_SAVE).isBefore(closed.last());
-    boolean recurs = hasSkipped && (job.isOrderly() || closed.lower(now.minusSeconds(60)) != null);
-    boolean hasMatched = changes.saved.stream().anyMatch(one -> rule.markers().matches(one.name()));
-    if (!rule.hasMarkers() || (!hasMatched && (!changes.saved.isEmpty() || lasts || recurs))) {
-      return byPause();
-    }
-    if (changes.fresh.isEmpty() && changes.saved.isEmpty()) {
-      return whole(job == JobState.SUCCEEDED ? QUIET : RECENT, List.of());
-    }
-    Instant start = start(changes.fresh).minus(rule.time());
-    return partial(
-        QuietRule.NO_MARKER, changes.fresh, changes.addedWith(changes.fresh, start), List.of());
+  /** Its time tells a file from its successor, also after a rename or a load. */
+  boolean isFresh(Seen file) {
+    return !baseTimes.contains(file.modified);
   }
 
-  private Verdict byMarker(Seen marker, boolean recurs) {
-    var before = only(changes.large, one -> !one.isAfter(marker) && !one.isMarker);
-    var last = before.stream().filter(one -> isIn(one.name, marker.directory)).max(BY_TIME);
-    String home = last.orElse(marker).directory;
-    List<Seen> finished = new ArrayList<>(only(changes.fresh, one -> !one.isAfter(marker)));
-    List<Seen> late = new ArrayList<>();
-    for (Seen one : only(changes.fresh, file -> file.isAfter(marker))) {
-      boolean isComplete = !isOpen(one) && (job.isOrderly() || rule.isPause(one.ended, now));
-      // A slower rank, a clock that is ahead, or a copy: the next save would not begin so soon.
-      boolean isTail =
-          changes.isNew(one.directory)
-              ? !isOpen(one) && !rule.isPause(marker.modified, one.modified)
-              : isComplete
-                  && changes.isNew(one.name)
-                  && one.began.isBefore(marker.modified.plus(AT_ONCE));
-      String below = changes.isNew(one.name) ? home : marker.directory;
-      boolean isAbove =
-          last.isPresent() && isIn(below, one.directory) && !below.equals(one.directory);
-      if (isTail && List.of(home, marker.directory).contains(one.directory)) {
-        finished.add(one);
-      } else if (!isAbove && !(isComplete && changes.isBeside(one))) {
-        late.add(one);
-      }
-    }
-    for (Seen file : List.of(marker, last.orElse(marker))) {
-      late.addAll(only(changes.begunAfter(file), one -> one.isAfter(marker)));
-    }
-    boolean isNew =
-        changes.isFresh(marker) && late.stream().allMatch(one -> spares(one, finished, recurs));
-    finished.add(marker);
-    List<Seen> save = isNew ? finished : List.of();
-    if (late.isEmpty()) {
-      return whole(QUIET, save);
-    }
-    // Names from before the marker stay.
-    var added = new ArrayList<>(only(late, one -> one.appeared.isAfter(marker.modified)));
-    added.removeIf(one -> marker.isAfter(changes.names.getOrDefault(one.directory, one)));
-    String reason = shown(late.get(0), "was newer than the last marker");
-    return partial(reason, late, changes.addedWith(added, marker.modified), save);
+  boolean isNew(String name) {
+    return !name.isEmpty() && !baseNames.contains(name);
   }
 
-  /** Whether a file that was written after the marker has left its save alone. */
-  private boolean spares(Seen late, List<Seen> finished, boolean recurs) {
-    boolean isOnlyEdited = !late.wasTruncated && !late.wasRenamed();
-    boolean isOther = isOnlyEdited ? recurs || late.wasEarly : recurs && !late.wasInSave;
-    // A job that saves under new names, or by renames, overwrites only other files.
-    Predicate<Seen> differs =
-        one ->
-            changes.isNew(one.name)
-                ? !late.wasTruncated || !one.directory.equals(late.directory)
-                : one.wasRenamed() && !late.wasRenamed();
-    return changes.isNew(late.name)
-        || changes.isBeside(late)
-        || finished.stream().anyMatch(one -> isOther || differs.test(one));
+  /** A new or truncated file may be a slow shard, until another save has passed it. */
+  private boolean isLog(Seen file, Instant stored, List<Seen> closed) {
+    boolean lasts = rule.isPause(file.began, file.active);
+    if (!lasts || !file.isLarge || file.began.plus(LONGEST_SAVE).isBefore(file.active)) {
+      return lasts;
+    }
+    String home = parent(file.name);
+    boolean wasStored = !file.began.isAfter(stored) && file.active.isAfter(stored);
+    boolean isApart = !file.wasTruncated && !isNew(home);
+    boolean mayShare = wasStored && (!isNew(home) || stem(home).equals(home));
+    boolean isLog = wasStored && !file.wasTruncated && !isNew(file.name);
+    for (Seen other : only(closed, one -> !stem(one.name).equals(stem(file.name)))) {
+      boolean isLater = rule.isPause(file.began, other.began);
+      isLog |= isLater ? mayShare || !parent(other.name).equals(home) : wasStored && isApart;
+    }
+    return isLog;
   }
 
-  private Verdict byPause() {
-    Stability calm = job == JobState.RUNNING || job == JobState.SUCCEEDED ? QUIET : Stability.FINAL;
-    List<Seen> fresh = new ArrayList<>(changes.fresh);
-    changes.large.stream().max(BY_TIME).map(changes::begunAfter).ifPresent(fresh::addAll);
-    if (fresh.isEmpty()) {
-      return whole(changes.large.isEmpty() ? RECENT : calm, fresh);
-    }
-    Seen last = Collections.max(fresh, BY_TIME);
-    List<Seen> burst = burst(last, fresh);
-    boolean isAlone = burst.size() == 1 && !isFollowed(last);
-    List<Seen> cut = new ArrayList<>(only(burst, one -> isOpen(one) && !isMissing(one)));
-    cut.addAll(only(missingOf(fresh), one -> one.isOpen || (one == last && isAlone)));
-    boolean mayHaveEnded = job == JobState.FAILED && fresh.stream().noneMatch(this::isMissing);
-    boolean hasEnded = job.isOrderly() || (mayHaveEnded && isFollowed(last));
-    if (cut.isEmpty()
-        && (hasEnded || burst.stream().allMatch(one -> rule.isPause(one.ended, now)))) {
-      return whole(calm, fresh);
-    }
-    Set<Seen> save = new LinkedHashSet<>(cut.isEmpty() ? List.of(last) : cut);
-    if (burst.stream().anyMatch(one -> !changes.isNew(one.name))) {
-      save.addAll(only(fresh, one -> !changes.isNew(one.name)));
-      if (burst.size() == save.size() + 1) {
-        save.addAll(only(burst, one -> !one.began.isAfter(last.began))); // "last" is its copy
-      }
-    } else if (!changes.saved.isEmpty() && !changes.directoryOf(last).equals(last.name)) {
-      save.addAll(burst);
-    }
-    for (Seen lost : only(cut, this::isMissing)) {
-      save.addAll(only(burst, one -> !rule.isPause(one.modified, lost.began)));
-    }
-    List<Seen> late = List.copyOf(save);
-    List<Seen> before = only(fresh, one -> !save.contains(one));
-    var ends = before.stream().map(one -> one.modified);
-    Instant after = ends.max(naturalOrder()).orElse(start(late).minus(rule.time()));
-    Set<String> added = changes.addedWith(late, after);
-    List<Seen> earlier = Set.copyOf(burst).containsAll(before) ? List.of() : before;
-    if (cut.isEmpty()) {
-      String reason = shown(last, "had just changed");
-      var lacking = missingOf(missingOf(fresh).isEmpty() ? before : fresh);
-      boolean isNew = !earlier.isEmpty();
-      return new Verdict(this, RECENT, reason, late, isNew ? added : Set.of(), isNew, lacking);
-    }
-    String how = isMissing(cut.get(0)) ? "could not be read" : "was being written";
-    return partial(shown(cut.get(0), how), late, added, missing.isEmpty() ? earlier : before);
+  /** The files that keep the directory from being at rest. */
+  List<Seen> restless(Instant now, boolean jobRuns) {
+    Instant marked = marker.map(one -> one.changed).orElse(Instant.MIN);
+    Predicate<Seen> isOpen = one -> jobRuns && one.isOpen && one.active.equals(now);
+    Predicate<Seen> isLate =
+        f -> f.changed.isAfter(marked) || f.active.minus(CLOSE_DELAY).isAfter(marked);
+    return only(counted, isOpen.or(isLate.and(f -> isFresh(f) && !rule.isPause(f.active, now))));
   }
 
-  /** Whether the job has lived on after this write: it has renamed the file, or written another. */
-  private boolean isFollowed(Seen last) {
-    boolean isFollowed = last.mostBytes < Activity.TINY_BYTES;
-    for (Seen one : only(changes.names.values(), any -> !any.isLog && changes.isFresh(any))) {
-      boolean isRenamed = one.wasRenamed() && !one.changed.isBefore(last.modified);
-      boolean isLater = !one.isDirectory && one.size > 0 && one.isAfter(last);
-      isFollowed |= isIn(last.name, one.name) ? isRenamed : isLater;
+  /** Whether all that the job has done since is to truncate a file that it had just finished. */
+  boolean hasFinished(Manifest recent) {
+    var since = only(counted, one -> one.changed.isAfter(recent.header().time()));
+    var added = only(recent.files(), entry -> !baseTimes.contains(entry.file().modified()));
+    return recent.assessment().filter(one -> one.stability() == Stability.RECENT).isPresent()
+        && since.size() == 1
+        && added.stream()
+            .anyMatch(
+                f -> f.name().equals(since.get(0).name) && f.file().size() > since.get(0).size);
+  }
+
+  /** The highest of numbered siblings, if it lacks the marker and has changed after theirs. */
+  Optional<String> unmarked() {
+    List<Seen> markers = only(seen.values(), one -> one.isMarker);
+    var directories = only(seen.values(), one -> one.isDirectory && !markers.isEmpty());
+    return directories.stream().collect(groupingBy(one -> stem(one.name))).values().stream()
+        .map(twins -> Collections.max(twins, comparing(one -> one.name, FileNames.BY_NUMBERS)))
+        .filter(last -> markers.stream().anyMatch(m -> precedes(m, last)))
+        .filter(last -> markers.stream().noneMatch(one -> isIn(one.name, last.name)))
+        .max(comparing(one -> one.modified))
+        .map(one -> one.name);
+  }
+
+  private static boolean precedes(Seen marker, Seen directory) {
+    return directory.modified.isAfter(marker.modified)
+        && upwards(parent(marker.name)).map(FileNames::stem).anyMatch(stem(directory.name)::equals);
+  }
+
+  /** A missing file of the newest checkpoint, or of the newest one that has its marker. */
+  Optional<String> lacking(Map<String, Instant> missing) {
+    var all = only(counted, one -> !missing.isEmpty() && (one.isLarge || !one.isOpen));
+    Instant marked = marker.map(one -> one.changed).orElse(Instant.MIN);
+    return Stream.of(all, only(all, one -> !one.changed.isAfter(marked)))
+        .filter(files -> !files.isEmpty())
+        .flatMap(files -> seen.values().stream().filter(lostOf(files, marked, missing)))
+        .map(one -> one.name)
+        .findFirst();
+  }
+
+  /** A checkpoint is its last file's numbered directory, burst, and overwritten neighbours. */
+  private Predicate<Seen> lostOf(List<Seen> files, Instant marked, Map<String, Instant> lost) {
+    var byAge = files.stream().sorted(comparing((Seen one) -> one.changed).reversed()).toList();
+    Seen last = byAge.get(0);
+    Instant start = last.changed;
+    for (Seen one : byAge) {
+      start = rule.isPause(one.changed, start) ? start : Activity.earlier(start, one.began);
     }
-    return isFollowed && !last.isDirectory && last.size > 0;
-  }
-
-  /** The files that lead up to this one without a pause, within its directory if that is new. */
-  private List<Seen> burst(Seen last, List<Seen> files) {
-    String directory = changes.directoryOf(last);
-    List<Seen> burst = new ArrayList<>();
-    Instant start = last.began;
-    for (Seen one : files.stream().sorted(BY_TIME.reversed()).toList()) {
-      boolean isInside = isIn(one.name, directory);
-      boolean isNear = isInside || one.isOpen || (directory.equals(last.name) && !last.isDirectory);
-      if (one == last
-          || (isInside && one.isOpen)
-          || (isNear && !rule.isPause(one.modified, start))) {
-        burst.add(one);
-        start = Collections.min(List.of(start, one.began));
-      }
-    }
-    return burst;
-  }
-
-  /** The missing files that have appeared with the last save among these files. */
-  private List<Seen> missingOf(List<Seen> files) {
-    if (missing.isEmpty() || files.isEmpty()) {
-      return List.of();
-    }
-    Seen end = Collections.max(files, BY_TIME);
-    Seen last = files.stream().filter(one -> !one.isMarker).max(BY_TIME).orElse(end);
-    Instant start = start(burst(last, files));
-    String directory = changes.directoryOf(last);
-    List<Seen> parts = new ArrayList<>();
-    for (Seen one : only(changes.names.values(), this::isMissing)) {
-      boolean isLarge = changes.large.contains(one);
-      boolean isLater = end.isMarker ? one.isAfter(end) : rule.isPause(end.modified, one.modified);
-      boolean isNear = isLarge || (!last.directory.isEmpty() && isIn(one.name, last.directory));
-      boolean isOld = !changes.isNew(last.name) && !changes.isNew(one.name);
-      boolean isInPlace = isNear && isOld && !(isLater && end.isMarker);
-      boolean mayBeLog = one.isOpen && !isLarge && (end.isMarker || !changes.isNew(one.name));
-      boolean isInBurst = !rule.isPause(one.modified, start) && !isLater && !mayBeLog;
-      boolean wasThere = !missing.getOrDefault(one.name, now).isBefore(last.began);
-      if ((isLarge || !one.isLog)
-          && one.modified.isAfter(start.minus(LONGEST_SAVE))
-          && (one == end || isIn(one.name, directory) || (wasThere && (isInPlace || isInBurst)))) {
-        parts.add(one);
-      }
-    }
-    return parts;
-  }
-
-  /** Unless a part of the generation's last save was removed without a successor. */
-  private Verdict whole(Stability stability, List<Seen> save) {
-    Predicate<ArchivedFile> isOfLast = file -> !rule.isPause(file.modified(), changes.savedAt);
-    List<ArchivedFile> gone = only(changes.gone, isOfLast);
-    boolean isDamage =
-        changes.large.isEmpty() || gone.size() < only(changes.saved, isOfLast).size();
-    if (save.isEmpty() && !gone.isEmpty() && isDamage && job != JobState.SUCCEEDED) {
-      return partial(NativeText.shown(gone.get(0).name()) + " was gone", save, Set.of(), save);
-    }
-    return new Verdict(this, stability, "", List.of(), Set.of(), !save.isEmpty(), missingOf(save));
-  }
-
-  /** Without a new save, the state is not worth storing if it lacks a large file. */
-  private Verdict partial(String reason, List<Seen> late, Set<String> added, List<Seen> save) {
-    List<Seen> lacking =
-        save.isEmpty()
-            ? only(late, one -> isMissing(one) && changes.large.contains(one))
-            : only(missingOf(save), one -> !late.contains(one));
-    return new Verdict(this, PARTIAL, reason, late, added, !save.isEmpty(), lacking);
-  }
-
-  /** A mount reports the closes of a job that has ended a little later. */
-  private boolean isOpen(Seen file) {
-    return file.isOpen && job == JobState.RUNNING;
-  }
-
-  private boolean isMissing(Seen file) {
-    return missing.containsKey(file.name);
-  }
-
-  private Instant start(List<Seen> files) {
-    return files.stream().map(one -> one.began).min(naturalOrder()).orElse(now);
-  }
-
-  private static String shown(Seen file, String how) {
-    return NativeText.shown(file.name) + " " + how;
+    Instant from = start;
+    Instant to = Collections.max(List.of(marked, last.changed));
+    var numbered = upwards(parent(last.name)).filter(at -> !stem(at).equals(at));
+    String home = numbered.reduce((lower, upper) -> isNew(upper) ? upper : lower).orElse("/");
+    var known = Stream.concat(baseNames.stream(), seen.keySet().stream());
+    boolean hasTwin = known.anyMatch(any -> !any.equals(home) && stem(any).equals(stem(home)));
+    return one -> {
+      boolean isOld = !isNew(last.name) && !isNew(one.name);
+      boolean isInPlace = isOld && parent(one.name).equals(parent(last.name));
+      boolean isLog =
+          one.isLog ? one.isOpen || one.isSteady || !isInPlace : one.isOpen && !one.isLarge;
+      boolean isInBurst = !rule.isPause(one.changed, from) && !rule.isPause(to, one.changed);
+      boolean isNear = isInBurst || (isInPlace && (one.isLarge || one.name.contains("/")));
+      boolean wasThere = !lost.getOrDefault(one.name, to).isBefore(last.began);
+      boolean isInside = isIn(one.name, home) && !one.isLog && (wasThere || hasTwin);
+      return lost.containsKey(one.name)
+          && (one == last || isInside || (!isLog && wasThere && isNear));
+    };
   }
 }

@@ -1,23 +1,18 @@
 package io.regionfs.persist;
 
 import java.util.Locale;
-import java.util.Optional;
-import java.util.stream.Stream;
 
-/**
- * How likely a job can resume from a generation, in ascending order. Decision 62 has the reasons.
- */
+/** How likely a job can resume from all of a generation, in ascending order. */
 public enum Stability {
-  /** The last save is known to be unfinished. */
+  /** A large file was open, or a checkpoint lacked its marker. */
   PARTIAL,
-  /** Files had just changed, so a checkpoint may have been between two of them. */
+  /** A large file had just changed, or there was nothing but logs. */
   RECENT,
-  /** A job has ended after its last save, or a later start has resumed from it. */
+  /** The job had ended by itself, but not with 0, or a later job has resumed from it. */
   FINAL,
-  /** Only logs had changed for some time, or the marker was newest, or the job had succeeded. */
+  /** The directory was at rest, or the job had exited with 0. */
   QUIET;
 
-  /** Whether the last save counts as finished. */
   public boolean isWhole() {
     return compareTo(FINAL) >= 0;
   }
@@ -25,9 +20,5 @@ public enum Stability {
   /** As it is stored and shown. */
   public String word() {
     return name().toLowerCase(Locale.ROOT);
-  }
-
-  static Optional<Stability> of(String word) {
-    return Stream.of(values()).filter(one -> one.word().equals(word)).findAny();
   }
 }

@@ -77,6 +77,12 @@ public interface Target extends Closeable {
   }
 
   /**
+   * Lets {@link Keys#CURRENT} lead to a directory of the target, or removes it. Does nothing if the
+   * target has no symlinks, or if that name is the user's.
+   */
+  default void setCurrent(Optional<String> directory) throws IOException {}
+
+  /**
    * Makes all earlier writes durable, and then creates this key atomically and durably.
    *
    * @return false if the key exists

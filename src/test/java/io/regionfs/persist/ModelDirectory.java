@@ -74,17 +74,26 @@ final class ModelDirectory {
   }
 
   void remove(String name) {
-    if (nodes.keySet().removeIf(one -> Changes.isIn(one, name))) {
+    if (nodes.keySet().removeIf(one -> FileNames.isIn(one, name))) {
       touch(get(FileNames.parent(name)));
     }
   }
 
   void rename(String from, String to) {
-    for (String name : Changes.only(nodes.keySet(), one -> Changes.isIn(one, from))) {
+    for (String name : Lists.only(nodes.keySet(), one -> FileNames.isIn(one, from))) {
       nodes.put(to + name.substring(from.length()), nodes.remove(name));
     }
     touch(get(FileNames.parent(to)));
     get(to).changed = now;
+  }
+
+  /** What a program can read of a file. */
+  record Content(long size, long save) {}
+
+  Map<String, Content> contents() {
+    Map<String, Content> all = new TreeMap<>();
+    nodes.forEach((name, node) -> all.put(name, new Content(node.size, node.save)));
+    return all;
   }
 
   List<FileStatus> statuses() {
@@ -118,7 +127,8 @@ final class ModelDirectory {
             node.modified,
             Map.of(),
             null);
-    return new Manifest.Entry(file, Keys.file(pass, name, 0), node.save, false, isLog, "", "");
+    return new Manifest.Entry(
+        file, Keys.file(pass, name, 0), node.save, false, isLog, node.isOpen ? "" : "v", "");
   }
 
   void load(List<Manifest.Entry> entries) {

@@ -1,161 +1,211 @@
 package io.regionfs.persist;
 
-import java.time.Instant;
+import io.regionfs.archive.FileNames;
+import io.regionfs.persist.ModelDirectory.Content;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashMap;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Random;
-import java.util.function.Consumer;
-import java.util.stream.IntStream;
 
 /**
- * A training job on a {@link ModelDirectory}. Each step takes half a second. Rank N is on host N.
+ * A training job on a {@link ModelDirectory}. It resumes from the highest whole checkpoint that it
+ * finds there. Each action takes half a second, and rank N is on host N.
  */
 final class ModelJob {
-  enum Commit {
-    RENAME,
-    TRACKER,
-    MARKER,
-    NONE
-  }
-
+  /** The layouts of the manual, and some relatives. {@code #} stands for the step. */
   enum Layout {
-    DIRECTORIES,
-    FLAT,
-    IN_PLACE
+    TRAINER("checkpoint-#/shard-@", "checkpoint-#/trainer_state.json"),
+    RANK_DIRECTORIES("step-#/rank-@/shard", "step-#/rank-0/.metadata"),
+    DEEPSPEED("global_step#/shard-@", "latest"),
+    MEGATRON("iter_#/mp_rank_@/shard", "latest"),
+    LIGHTNING("step=#.ckpt", ""),
+    LAST_CKPT("last.ckpt", ""),
+    IN_PLACE("last/shard-@", "last/done"),
+    RENAME("step-#/shard-@", ""),
+    UNMARKED("step-#/shard-@", "");
+
+    final String shard;
+    final String marker;
+
+    Layout(String shard, String marker) {
+      this.shard = shard;
+      this.marker = marker;
+    }
+
+    boolean isInPlace() {
+      return !shard.contains("#");
+    }
   }
 
-  final Commit commit;
-  final Layout layout;
-  final String marker;
-  private final String top;
+  /** Its number is the content of its files. A step that is repeated gets a new number. */
+  record Save(int number, int step, List<String> files) {
+    boolean isWholeIn(Map<String, Content> found) {
+      return files.stream()
+          .allMatch(name -> found.containsKey(name) && found.get(name).save() == number);
+    }
+  }
+
+  final String top;
+  final boolean hasLateFile;
+  final boolean hasSlowRank;
+  final boolean hasLogs;
+  final boolean changesFormat;
+  private final Layout layout;
   private final boolean rotates;
-  private final boolean hasLogs;
-  private final Random random;
-  private final Queue<Consumer<ModelDirectory>> steps = new ArrayDeque<>();
-
-  /** The files of each save. Saves are numbered from 1, through all runs. */
-  final List<List<String>> files = new ArrayList<>(List.of(List.of()));
-
-  final Map<Integer, Instant> finishedAt = new HashMap<>();
-  int finished;
+  private final ModelDirectory directory;
+  private final Queue<Runnable> actions = new ArrayDeque<>();
+  private final List<Save> saves = new ArrayList<>();
+  private Random random;
+  private int starts;
+  private int step;
   private int ranks;
   private long bytes;
 
-  ModelJob(Commit commit, Layout layout, Random random) {
-    this.commit = commit;
+  /** Between the first and the last action of a save. */
+  boolean isSaving;
+
+  /** How many of the last actions have only computed. */
+  int calmActions;
+
+  ModelJob(Layout layout, long seed, ModelDirectory directory) {
     this.layout = layout;
-    this.random = random;
-    marker =
-        commit == Commit.MARKER
-            ? "*done"
-            : commit == Commit.TRACKER && random.nextBoolean() ? "latest" : "";
-    top = random.nextBoolean() ? "" : "run/";
+    this.directory = directory;
+    random = new Random(seed);
+    top = random.nextBoolean() ? "" : "run7/";
     rotates = random.nextBoolean();
     hasLogs = random.nextBoolean();
+    hasLateFile = random.nextInt(3) == 0;
+    hasSlowRank = random.nextInt(3) == 0;
+    changesFormat = random.nextInt(4) == 0;
   }
 
-  void start(ModelDirectory directory, int from) {
-    steps.clear();
-    finished = from;
-    ranks = 1 + random.nextInt(3);
+  Optional<Save> lastWholeIn(Map<String, Content> found) {
+    return saves.stream()
+        .filter(save -> save.isWholeIn(found))
+        .max(Comparator.comparing(Save::step));
+  }
+
+  int stepIn(Map<String, Content> found) {
+    return lastWholeIn(found).map(Save::step).orElse(0);
+  }
+
+  /** Whether a program that trusts the highest checkpoint would fail. */
+  boolean findsHalfACheckpoint(Map<String, Content> found) {
+    int whole = stepIn(found);
+    return saves.stream()
+        .filter(save -> save.step > whole)
+        .flatMap(save -> save.files.stream())
+        .anyMatch(name -> found.containsKey(name) && (!layout.isInPlace() || whole == 0));
+  }
+
+  void start(long seed) {
+    random = new Random(seed);
+    actions.clear();
+    calmActions = 0;
+    isSaving = false;
+    step = stepIn(directory.contents());
+    if (!layout.isInPlace()) {
+      Lists.only(saves, save -> save.step > step)
+          .forEach(save -> directory.remove(home(save.step)));
+    }
+    ranks = layout.shard.contains("@") ? 1 + random.nextInt(3) : 1;
     bytes = (1L + random.nextInt(30)) << 22;
-    directory.write(top + "starts/" + directory.now.getEpochSecond(), 10_000, false);
+    directory.write(top + "events." + starts++, 10_000, false);
     idle(16);
   }
 
   private void idle(int count) {
-    steps.addAll(Collections.nCopies(count, any -> {}));
+    actions.addAll(Collections.nCopies(count, () -> calmActions++));
   }
 
-  void step(ModelDirectory directory) {
-    if (steps.isEmpty()) {
-      plan(files.size());
-      idle(marker.isEmpty() ? 14 + random.nextInt(20) : random.nextInt(20));
+  void act() {
+    if (actions.isEmpty()) {
+      plan(++step);
+      idle(14 + random.nextInt(20));
     }
-    steps.remove().accept(directory);
+    int before = calmActions;
+    actions.remove().run();
+    calmActions = calmActions > before ? calmActions : 0;
     if (hasLogs) {
       directory.append(top + "log", 30_000, false);
       directory.write(top + "summary.json", 5000 + random.nextInt(100), false);
       directory.write(top + "metrics.db", 64 << 20, true);
-      directory.append(top + "logs/rank-1", 100, true);
-      directory.get(top + "logs/rank-1").host = 1;
+      directory.append(top + "logs/rank1/loss", 100, starts % 2 == 0);
+      directory.get(top + "logs/rank1/loss").host = 1;
     }
   }
 
-  private String prefix(int save) {
-    return top
-        + switch (layout) {
-          case DIRECTORIES -> "step-" + save + "/";
-          case FLAT -> "step-" + save + "-";
-          case IN_PLACE -> "last/";
-        };
+  private String name(String pattern, int of, int rank) {
+    return top + pattern.replace("#", "" + of * 50).replace("@", "" + rank);
   }
 
-  private void plan(int save) {
-    List<String> names = new ArrayList<>();
-    files.add(names);
-    String written = commit == Commit.RENAME ? top + "tmp-" + save + "/" : prefix(save);
+  private String home(int of) {
+    return name(layout.shard.split("/", -1)[0], of, 0);
+  }
+
+  private void plan(int of) {
+    Save save = new Save(saves.size() + 1, of, new ArrayList<>());
+    saves.add(save);
+    actions.add(() -> isSaving = true);
+    List<Runnable> ends = new ArrayList<>();
     for (int rank = 0; rank < ranks; rank++) {
       int host = rank;
-      String shard = written + "shard-" + rank;
-      String state = written + "state-" + rank;
-      names.addAll(List.of(prefix(save) + "shard-" + rank, prefix(save) + "state-" + rank));
-      steps.add(directory -> directory.write(shard, bytes / 4, true).host = host);
-      steps.add(directory -> directory.write(shard, bytes / 2, true));
-      idle(marker.isEmpty() || random.nextInt(8) > 0 ? 0 : 12);
-      steps.add(
-          directory -> {
-            directory.write(state, 100, false).save = save;
-            directory.get(state).host = host;
-            directory.write(shard, bytes, false).save = save;
-            if (commit == Commit.NONE && host == ranks - 1) {
-              finish(directory, save);
+      String shard = name(layout.shard, of, rank);
+      List<String> own =
+          layout.shard.contains("@") ? List.of(shard, shard + ".rng") : List.of(shard);
+      save.files.addAll(own);
+      String written = layout == Layout.RENAME ? shard.replace("step-", "tmp-") : shard;
+      actions.add(() -> directory.write(written, bytes / 4, true).host = host);
+      ends.add(
+          () -> {
+            for (String file :
+                own.size() > 1 ? List.of(written + ".rng", written) : List.of(written)) {
+              directory.write(file, file.equals(written) ? bytes : 100, false).save = save.number;
+              directory.get(file).host = host;
             }
           });
     }
-    if (commit == Commit.RENAME) {
-      steps.add(
-          directory -> {
-            directory.rename(top + "tmp-" + save, top + "step-" + save);
-            finish(directory, save);
-          });
-    } else if (commit != Commit.NONE) {
-      String last = commit == Commit.TRACKER ? top + "latest" : prefix(save) + "done";
-      names.add(last);
-      steps.add(
-          directory -> {
-            directory.write(last, 10, false).save = save;
-            finish(directory, save);
-          });
-      steps.add(directory -> directory.write(prefix(save) + "step.json", 10, false));
+    actions.addAll(ends.subList(0, ranks - 1));
+    boolean marksEarly = layout == Layout.DEEPSPEED && ranks > 1;
+    Runnable mark = () -> mark(save);
+    if (marksEarly) {
+      actions.add(mark);
+    }
+    String slow =
+        name(layout.shard, of, ranks - 1)
+            .replace("step-", layout == Layout.RENAME ? "tmp-" : "step-");
+    actions.addAll(
+        Collections.nCopies(
+            hasSlowRank ? random.nextInt(40) : 1, () -> directory.append(slow, 1000, true)));
+    actions.add(ends.get(ranks - 1));
+    actions.add(
+        () -> {
+          if (!marksEarly) {
+            mark.run();
+          }
+          if (rotates && !layout.isInPlace()) {
+            directory.remove(home(of - 1));
+          }
+          isSaving = false;
+        });
+    if (hasLateFile) {
+      String late = FileNames.parent(save.files.get(0)).replaceFirst("(?<=.)$", "/") + "ema";
+      idle(random.nextInt(16));
+      actions.add(() -> directory.write(late, bytes / 2, true));
+      actions.add(() -> directory.write(late, bytes, false).save = save.number);
     }
   }
 
-  private void finish(ModelDirectory directory, int save) {
-    if (rotates && layout != Layout.IN_PLACE) {
-      Changes.only(directory.nodes.keySet(), name -> (name + "/").startsWith(prefix(finished)))
-          .forEach(directory::remove);
+  private void mark(Save save) {
+    if (layout == Layout.RENAME) {
+      directory.rename(home(save.step).replace("step-", "tmp-"), home(save.step));
+    } else if (!layout.marker.isEmpty() && !(changesFormat && starts > 2)) {
+      directory.write(name(layout.marker, save.step, 0), 10, false).save = save.number;
     }
-    finished = save;
-    finishedAt.put(save, directory.now);
-  }
-
-  /** The last save that a generation has whole; 0 if there is none. */
-  int lastIn(Manifest manifest) {
-    return savesIn(manifest).max().orElse(0);
-  }
-
-  IntStream savesIn(Manifest manifest) {
-    Map<String, Long> saves = new HashMap<>();
-    manifest.files().forEach(entry -> saves.put(entry.file().name(), entry.checksum()));
-    return IntStream.range(1, files.size())
-        .filter(
-            save ->
-                files.get(save).stream().allMatch(name -> saves.getOrDefault(name, 0L) == save));
   }
 }

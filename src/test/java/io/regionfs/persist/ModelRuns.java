@@ -28,6 +28,8 @@ final class ModelRuns {
   private final Workers workers;
   private Assessor assessor;
   private @Nullable Manifest newest;
+  private boolean awaitsQuiet;
+  private Instant lastPass = directory.now;
 
   ModelRuns(String marker, Workers workers) {
     this.workers = workers;
@@ -48,15 +50,32 @@ final class ModelRuns {
     directory.load(chosen.manifest().entries());
     newest = chosen.newest().manifest().orElseThrow();
     assessor = new Assessor(rule);
-    assessor.onLoaded(chosen, target);
+    assessor.onLoaded(chosen);
+    awaitsQuiet = false;
+    lastPass = directory.now;
     return chosen;
   }
 
-  /** Lets half a second pass. Returns whether no save is under way. */
+  /** Lets half a second pass. */
   @CanIgnoreReturnValue
-  boolean look() {
+  Assessor.Verdict look() {
     directory.pass(500);
-    return assessor.look(directory.statuses(), lost, directory.now).stability().isWhole();
+    return verdict();
+  }
+
+  private Assessor.Verdict verdict() {
+    long number = newest == null ? 1 : newest.generation() + 1;
+    return assessor.look(directory.statuses(), lost, directory.now, number);
+  }
+
+  /** Looks, and begins a pass when {@code Schedule} would. */
+  void tick(Duration interval) throws IOException {
+    Assessor.Verdict verdict = look();
+    long intervals = Duration.between(lastPass, directory.now).dividedBy(interval);
+    if ((awaitsQuiet && verdict.assessment().stability().isWhole())
+        || intervals >= (verdict.isWriting() ? 3 : 1)) {
+      pass();
+    }
   }
 
   /** A file whose version the target has is not missed. */
@@ -85,8 +104,10 @@ final class ModelRuns {
   @CanIgnoreReturnValue
   Optional<Manifest> pass() throws IOException {
     directory.pass(1);
-    SaveRules.Verdict verdict = assessor.look(directory.statuses(), lost, directory.now);
-    if (!verdict.lacking().isEmpty()) {
+    lastPass = directory.now;
+    awaitsQuiet = false;
+    Assessor.Verdict verdict = verdict();
+    if (verdict.lacking().isPresent()) {
       return Optional.empty();
     }
     long number = newest == null ? 1 : newest.generation() + 1;
@@ -100,17 +121,19 @@ final class ModelRuns {
                         ? stored(name).stream()
                         : Stream.of(directory.entry(name, pass, logs.contains(name))))
             .toList();
-    if (newest != null && files(entries).equals(files(newest.entries()))) {
-      new History(target).raise(newest, verdict.stability());
+    Manifest.Assessment state = verdict.assessment();
+    var header = new Manifest.Header(number, pass, "", "", directory.now, 1, state, List.of());
+    if (newest != null
+        && files(entries).equals(files(newest.entries()))
+        && !header.settles(newest)) {
+      new History(target).raise(newest, state.stability());
     } else {
-      var header =
-          new Manifest.Header(
-              number, pass, "", "", directory.now, 1, assessor.assess(verdict, number), List.of());
       newest = new Manifest(header, entries);
       target.create(newest.key(), ManifestFormat.write(newest));
     }
     assessor.continueFrom(newest, new History(target));
     new Pruner(target, workers).prune(newest, 1);
+    awaitsQuiet = !new History(target).stabilityOf(newest).isWhole();
     return Optional.of(newest);
   }
 

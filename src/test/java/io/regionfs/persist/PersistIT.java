@@ -89,7 +89,7 @@ class PersistIT {
     cluster.cluster("start", 3).succeeded();
     Shell.Result lost = shell.regionfs("persist", views.get(0), disk);
     assertThat(lost.exit()).isOne();
-    assertThat(lost.err()).contains("cannot be read", "load --overwrite", "the last generation");
+    assertThat(lost.err()).contains("cannot be read", "save again", "the last generation");
     Files.delete(views.get(0).resolve("unsaved"));
     assertThat(shell.regionfs("load", disk, views.get(0)).err()).contains("--overwrite replaces");
     shell.regionfs("load", "--overwrite", BUCKET, views.get(0)).succeeded();
@@ -176,13 +176,13 @@ class PersistIT {
                   + "job 'mkdir 1; seq 400000 >1/shard; echo 1 >1/state; ls ../.regionfs-persist-*'");
       assertThat(first.succeeded().out()).contains(".copier");
       assertThat(first.err()).contains("; quiet").doesNotContain("copied through");
-      assertThat(hosts.on("gpu01", job + "job 'mkdir 2; seq 400000 >2/shard; exit 1'").err())
-          .contains("; recent");
+      assertThat(hosts.on("gpu01", job + "job 'mkdir 2; seq 400000 >2/shard; exit 137'").err())
+          .containsPattern("; (recent|partial)");
       Shell.Result third =
           hosts.on("gpu01", job + "job 'ls; getfattr --only-values -n user.regionfs.home 1/shard'");
       assertThat(third.succeeded().out()).isEqualTo("1\ngpu02");
       assertThat(third.err())
-          .contains("skipped 1 file: 2/shard", "--resume-from", "falling back to the quiet")
+          .contains("skipped 1 file: 2/shard", "--resume-from", "the last at rest")
           .doesNotContain("copied through");
       assertThat(hosts.traces()).isEmpty();
     }
@@ -234,7 +234,7 @@ class PersistIT {
           (seq 400000; %s; kill $PPID; exec sleep 600) >/tmp/m/ck/shard & wait'""";
     try (SshHosts hosts = new SshHosts(1)) {
       assertThat(hosts.on("gpu01", job.formatted(step)).err())
-          .containsSubsequence("1 file", "; recent");
+          .containsPattern("1 file.*; (recent|partial)");
     }
   }
 
@@ -295,7 +295,8 @@ class PersistIT {
           hosts.on("gpu01", job + "sed -i s/late/lost/ saved/files/*/state; job 'echo ran'");
       assertThat(damaged.exit()).isOne();
       assertThat(damaged.out()).isEmpty();
-      assertThat(damaged.err()).contains("wrong checksum", "the command was not started");
+      assertThat(damaged.err())
+          .contains("wrong checksum", "the command was not started", "--without=state");
       assertThat(hosts.traces()).isEmpty();
     }
   }

@@ -7,6 +7,7 @@ import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.Progress;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
@@ -16,6 +17,7 @@ import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The choice of a generation, with real files. {@link SaveRulesTest} has each rule. */
 class StabilityTest extends PersistFixture {
@@ -79,7 +81,7 @@ class StabilityTest extends PersistFixture {
   }
 
   @ParameterizedTest
-  @CsvSource({"RUNNING,1", "FAILED,2", "WARNED,2", "SUCCEEDED,2"})
+  @CsvSource({"RUNNING,1", "KILLED,1", "FAILED,2", "WARNED,2", "SUCCEEDED,2"})
   void aFreshAndSmallerCheckpointCountsWhenTheJobHasEnded(JobState job, long resumed)
       throws IOException {
     checkpoint(1);
@@ -123,12 +125,71 @@ class StabilityTest extends PersistFixture {
       write("events." + start, 100);
       try (Persister persister = persister()) {
         persister.onLoaded(chosen);
-        assertThat(persister.persist(new Progress()).stability()).isEqualTo(Stability.QUIET);
+        persister.onJobEnded(JobState.FAILED);
+        assertThat(persister.persist(new Progress()).stability()).isEqualTo(Stability.FINAL);
       }
     }
-    assertThat(Restore.of(target, OptionalLong.of(1)).orElseThrow().promote()).isEqualTo(5);
+    assertThat(Restore.of(target, OptionalLong.of(1)).orElseThrow().promote(List.of()))
+        .isEqualTo(5);
     assertThat(resumed(HOUR).skips()).isFalse();
     assertThat(contents(load())).isEqualTo(all);
     assertThatThrownBy(this::persist).hasMessageContaining("neither written nor loaded");
+  }
+
+  @Test
+  void theLinkStaysWithTheNewestGenerationAtRest() throws IOException {
+    Path current = top.resolve("target/current");
+    rule = new QuietRule(HOUR, new Exclusions(List.of("state")));
+    checkpoint(1);
+    pass(JobState.SUCCEEDED);
+    Map<String, Long> first = contents(tree);
+    for (int shard = 0; shard < 4; shard++) {
+      checkpoint(2 + shard);
+      write("step-" + (3 + shard) + "/shard", LARGE);
+      assertThat(pass(JobState.KILLED)).isEqualTo(Stability.PARTIAL);
+      assertThat(contents(current.toRealPath())).isEqualTo(first);
+    }
+    checkpoint(6);
+    pass(JobState.FAILED);
+    assertThat(contents(current.toRealPath())).isEqualTo(contents(tree));
+    Restore.of(target, OptionalLong.of(5)).orElseThrow().promote(List.of());
+    assertThat(contents(current.toRealPath())).isEqualTo(contents(load(5)));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void theUsersOwnNameIsNotTakenForTheLink(boolean isLink) throws IOException {
+    Path current = Files.createDirectory(top.resolve("target")).resolve("current");
+    Files.writeString(
+        isLink ? Files.createSymbolicLink(current, top.resolve("own")) : current, "mine");
+    checkpoint(1);
+    pass(JobState.SUCCEEDED);
+    assertThat(current).hasContent("mine");
+  }
+
+  @Test
+  void goingOnWithoutWhatTheTargetHasLostKeepsAllOtherFiles() throws IOException {
+    for (int step = 1; step <= 3; step++) {
+      checkpoint(step);
+    }
+    pass(JobState.SUCCEEDED);
+    Map<String, Long> rest = contents(tree);
+    Files.writeString(top.resolve("target/current/step-2/state"), "0123456789");
+    Files.delete(top.resolve("target/current/step-1/shard"));
+    Files.delete(top.resolve("target/current/step-1/state"));
+    rest.keySet().removeAll(List.of("step-1/shard", "step-1/state", "step-2/state"));
+
+    Restore failed = resumed(HOUR);
+    List<String> damaged = failed.damaged(load(1, top.resolve("failed")));
+    assertThat(damaged).containsExactly("step-1", "step-2/state");
+    assertThatThrownBy(() -> failed.promote(List.of("step")))
+        .hasMessageContaining("no path 'step'");
+    failed.promote(damaged);
+    tree = load();
+    assertThat(contents(tree)).isEqualTo(rest);
+    write("log", 10);
+    pass(JobState.SUCCEEDED);
+    assertRestorable();
+    assertThat(Generation.numbers(target)).contains(1L);
   }
 }

@@ -29,6 +29,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -55,6 +56,12 @@ public final class GenerationsCommand implements Callable<Integer> {
       description =
           "First repeat generation N as the newest, so that the next 'run' loads all of it.")
   private @Nullable Long resumeFrom;
+
+  @Option(
+      names = "--without",
+      paramLabel = "PATH",
+      description = "With --resume-from, leave out this file or directory. Can be repeated.")
+  private List<String> omitted = new ArrayList<>();
 
   @Parameters(paramLabel = "TARGET", description = "A directory, or s3://BUCKET/PREFIX.")
   private String target = "";
@@ -90,6 +97,10 @@ public final class GenerationsCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
+    if (resumeFrom == null && !omitted.isEmpty()) {
+      throw new ParameterException(
+          Objects.requireNonNull(spec).commandLine(), "--without needs --resume-from N");
+    }
     try (Target opened = Targets.open(target, buckets, Objects.requireNonNull(spec))) {
       if (resumeFrom != null) {
         promote(opened, resumeFrom);
@@ -114,7 +125,7 @@ public final class GenerationsCommand implements Callable<Integer> {
       Restore chosen =
           Restore.of(opened, OptionalLong.of(number))
               .orElseThrow(() -> new CommandException(opened + " has no generations"));
-      err.printf("Generation %d repeats generation %d%n", chosen.promote(), number);
+      err.printf("Generation %d repeats generation %d%n", chosen.promote(omitted), number);
     }
   }
 

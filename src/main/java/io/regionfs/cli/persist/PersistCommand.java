@@ -59,7 +59,7 @@ public final class PersistCommand implements Callable<Integer> {
       names = "--keep",
       paramLabel = "N",
       description =
-          "Keep the newest N generations, and the last two saves. Default: as before, or 3.")
+          "Keep the newest N generations, and the last two at rest. Default: as before, or 3.")
   private @Nullable Integer keep;
 
   @Option(
@@ -78,14 +78,14 @@ public final class PersistCommand implements Callable<Integer> {
   @Option(
       names = "--quiet-time",
       paramLabel = "TIME",
-      description = "A generation is quiet if only logs have changed for so long. Default: 5s.")
+      description = "A generation is quiet if no large file has changed for so long. Default: 5s.")
   private @Nullable String quietTime;
 
   @Option(
       names = "--marker",
       paramLabel = "GLOB",
       description =
-          "The file that the job writes last in a checkpoint. It decides which generations are quiet. Can be repeated.")
+          "The file that the job writes last in a checkpoint. A generation is quiet at once if no large file has changed since. Can be repeated.")
   private List<String> markers = new ArrayList<>();
 
   @Option(

@@ -65,7 +65,7 @@ public final class Schedule implements AutoCloseable {
   private final ExecutorService passes = DaemonThreads.pool(1, "regionfs-persist");
   private final Semaphore wakeUps = new Semaphore(0);
   private final Set<String> warned = new HashSet<>();
-  private final Duration quietTime;
+  private final QuietRule quiet;
   private volatile boolean ending;
   private volatile boolean hasJobEnded;
 
@@ -124,7 +124,7 @@ public final class Schedule implements AutoCloseable {
     this.target = target;
     this.persister = new Persister(directory, target, options);
     this.output = output;
-    this.quietTime = options.quiet().time();
+    this.quiet = options.quiet();
   }
 
   /** Reads the value of an option. */
@@ -248,9 +248,12 @@ public final class Schedule implements AutoCloseable {
     persister.onJobEnded(state);
   }
 
-  /** Whether the last look before this time has found a large file open. For any thread. */
-  public boolean wasWritingAt(Instant time) {
-    return writingSince.isBefore(time) && writingUntil.isAfter(time);
+  /**
+   * Whether all looks from before this time until now have found a large file open. For any thread.
+   */
+  public boolean isWritingSince(Instant time) {
+    return writingSince.isBefore(time)
+        && writingUntil.isAfter(Instant.now().minus(LEAST_LOOK_PAUSE));
   }
 
   /** Whether a pass has failed only because there are no files. */
@@ -301,7 +304,7 @@ public final class Schedule implements AutoCloseable {
   private Persister.Outcome confirm(Persister.Outcome last)
       throws IOException, InterruptedException {
     Duration left =
-        Duration.between(Instant.now(), last.manifest().header().time().plus(quietTime));
+        Duration.between(Instant.now(), last.manifest().header().time().plus(quiet.time()));
     if (hasJobEnded
         || last.stability() != Stability.RECENT
         || last.manifest().assessment().filter(one -> one.fallback() > 0).isEmpty()
@@ -339,10 +342,9 @@ public final class Schedule implements AutoCloseable {
         .map(failure -> "warning: %s was not pruned: %s".formatted(target, reason(failure)))
         .ifPresent(output.warnings);
     Manifest manifest = outcome.manifest();
-    if (manifest.assessment().filter(one -> one.reason().equals(QuietRule.NO_MARKER)).isPresent()
-        && warned.add(QuietRule.NO_MARKER)) {
+    if (outcome.stability().isWhole() && lacksMarker(manifest) && warned.add("marker")) {
       output.warnings.accept(
-          "no file in %s matches the marker yet, so no save counts as finished: is it the file that the job writes last?"
+          "no file in %s matches the marker yet: is it the file that the job writes last?"
               .formatted(directory));
     }
     return new Report(
@@ -357,6 +359,13 @@ public final class Schedule implements AutoCloseable {
         (System.nanoTime() - start) / 1e9,
         manifest.growing(),
         outcome.stability().word());
+  }
+
+  /** Small files often come before the first checkpoint. */
+  private boolean lacksMarker(Manifest manifest) {
+    return !quiet.markers().isEmpty()
+        && manifest.bytes() >= (hasJobEnded ? 1 : 1 << 20)
+        && manifest.files().stream().noneMatch(entry -> quiet.markers().matches(entry.name()));
   }
 
   private String age() {

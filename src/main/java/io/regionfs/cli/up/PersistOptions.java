@@ -42,7 +42,7 @@ final class PersistOptions {
   @Option(
       names = "--persist-keep",
       paramLabel = "N",
-      description = "Keep so many generations, and the last two saves. Default: as before, or 3.")
+      description = "Keep so many generations, and the last two at rest. Default: as before, or 3.")
   private @Nullable Integer keep;
 
   @Option(
@@ -54,7 +54,7 @@ final class PersistOptions {
   @Option(
       names = "--persist-quiet-time",
       paramLabel = "TIME",
-      description = "A generation is quiet if only logs have changed for so long. Default: 5s.")
+      description = "A generation is quiet if no large file has changed for so long. Default: 5s.")
   private @Nullable String quietTime;
 
   @Option(
@@ -67,7 +67,7 @@ final class PersistOptions {
       names = "--persist-fallback",
       paramLabel = "TIME",
       description =
-          "Without a marker, skip an unfinished save only if it took less time. 0: never skip one. Default: 15m.")
+          "After a kill, go back to the last generation at rest only if the unrest was shorter. 0: never skip anything. Default: 15m.")
   private @Nullable String fallback;
 
   @Mixin private final BucketWriteOptions buckets = new BucketWriteOptions();
@@ -149,10 +149,11 @@ final class PersistOptions {
   }
 
   /** The command after which a job loads this generation. */
-  String resumeCommand(Target target, Object generation) {
+  String resumeCommand(Target target, Object generation, List<String> omitted) {
     List<Object> words =
         new ArrayList<>(
             List.of("generations", target.toString(), "--resume-from", generation.toString()));
+    omitted.forEach(path -> words.add("--without=" + path));
     words.addAll(buckets.arguments());
     return Program.command(words.toArray());
   }

@@ -46,6 +46,7 @@ final class PersistedDirectories implements AutoCloseable {
   /** The exit code of a shell or srun whose program has got SIGKILL. */
   static final int KILLED = 128 + 9;
 
+  private static final int BY_SIGNAL = 128;
   private static final int TERMINATED = 128 + 15;
   private static final int MOST_NAMED = 5;
 
@@ -142,15 +143,26 @@ final class PersistedDirectories implements AutoCloseable {
     progress.warnings().forEach(warning -> say(warning.text()));
     progress.problems().forEach(problem -> say(problem.file() + ": " + problem.reason()));
     if (!progress.problems().isEmpty()) {
-      throw new IOException(
-          "see the lines above; to go on from the generation before, remove %s/%s"
-              .formatted(directory.target, manifest.key()));
+      throw new IOException("see the lines above" + remedy(chosen, progress));
     }
     directory.schedule.onLoaded(chosen);
   }
 
+  /** Neither command deletes anything, and pruning keeps the generation that they displace. */
+  private String remedy(Restore failed, Progress progress) {
+    List<String> omitted = new ArrayList<>(failed.damaged(progress));
+    if (omitted.isEmpty()) {
+      return "";
+    }
+    omitted.addAll(failed.leftOut());
+    return "; to go on without the files that the target has lost, run: %s; if the job needs them, choose another generation with: %s"
+        .formatted(
+            options.resumeCommand(failed.target(), failed.manifest().generation(), omitted),
+            options.resumeCommand(failed.target(), "N", List.of()));
+  }
+
   private void explain(Target target, Restore newest, Restore chosen) throws IOException {
-    String reason = newest.manifest().assessment().map(Manifest.Assessment::reason).orElse("");
+    String reason = newest.doubt();
     long number = newest.manifest().generation();
     String doubt = "generation %d may have half a checkpoint, as %s: ".formatted(number, reason);
     if (chosen.skips()) {
@@ -159,19 +171,18 @@ final class PersistedDirectories implements AutoCloseable {
           doubt
               + (loaded == number
                   ? "leaving that save out"
-                  : "falling back to the %s generation %d"
-                      .formatted(chosen.stability().word(), loaded)));
+                  : "falling back to generation %d, the last at rest".formatted(loaded)));
       say(
           "skipped %s. Generation %d stays in the target; to take it, end this job and run: %s"
               .formatted(
                   skipped(newest.manifest(), chosen.manifest()),
                   number,
-                  options.resumeCommand(target, number)));
-    } else if (!reason.isEmpty() && !newest.stability().isWhole()) {
+                  options.resumeCommand(target, number, List.of())));
+    } else if (!reason.isEmpty()) {
       say(
           doubt
               + "loading it all the same. If the job cannot resume, choose an earlier one with: "
-              + options.resumeCommand(target, "N"));
+              + options.resumeCommand(target, "N", List.of()));
     }
   }
 
@@ -201,16 +212,18 @@ final class PersistedDirectories implements AutoCloseable {
    */
   void onCommandEnded(int exitCode, Optional<Instant> signalled, BooleanSupplier wasWarned) {
     if (!isEmpty()) {
-      JobState state =
-          exitCode == 0
-              ? JobState.SUCCEEDED
-              : exitCode != KILLED && wasWarned.getAsBoolean() ? JobState.WARNED : JobState.FAILED;
+      JobState state = exitCode == 0 ? JobState.SUCCEEDED : JobState.FAILED;
+      if (exitCode != 0 && exitCode != KILLED && wasWarned.getAsBoolean()) {
+        state = JobState.WARNED;
+      } else if (exitCode >= BY_SIGNAL) {
+        state = JobState.KILLED;
+      }
       for (Directory directory : directories) {
-        // A save from before the signal is not the answer to it.
+        // A save that the signal has interrupted is not the answer to it.
         boolean wasCut =
             exitCode == TERMINATED
-                && signalled.filter(directory.schedule::wasWritingAt).isPresent();
-        directory.schedule.onJobEnded(wasCut ? JobState.FAILED : state);
+                && signalled.filter(directory.schedule::isWritingSince).isPresent();
+        directory.schedule.onJobEnded(wasCut ? JobState.KILLED : state);
       }
     }
   }
