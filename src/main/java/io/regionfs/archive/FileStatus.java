@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /**
  * What a file shows without being opened.
@@ -55,11 +56,15 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
     }
   }
 
-  /** Reads the first byte, also of an empty file: a lost one can look empty. */
+  /**
+   * Lists a directory. Reads the first byte of a file, even an empty one: a lost one can look so.
+   */
   public boolean isLost(int root) {
     try (SavedFile file = SavedFile.open(root, name)) {
       if (file.stat().isFile()) {
         var unused = file.read(0, 1);
+      } else if (file.stat().isDirectory()) {
+        new NameFinder(root, Exclusions.NONE, new Progress()).findNew(name, any -> true, any -> {});
       }
     } catch (SystemCallException e) {
       return TreeSnapshot.unreadable(name, e) instanceof LostFileException;
@@ -67,13 +72,28 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
     return false;
   }
 
-  /** A directory and all that is below it, in no order, and not at one moment. */
-  public static Collection<FileStatus> below(int root, Exclusions excluded, Workers workers)
-      throws IOException {
+  /**
+   * A directory and all that is below it, in no order, and not at one moment.
+   *
+   * @param blocked gets the names that show no attributes, as those delegated to a dead host do
+   */
+  public static Collection<FileStatus> below(
+      int root, Exclusions excluded, Workers workers, Consumer<String> blocked) throws IOException {
     List<String> names = new ArrayList<>();
     new NameFinder(root, excluded, new Progress()).findAll(names::add);
     Collection<FileStatus> found = new ConcurrentLinkedQueue<>();
-    workers.forEach(names, name -> ofAny(root, name).ifPresent(found::add));
+    workers.forEach(
+        names,
+        name -> {
+          try {
+            ofAny(root, name).ifPresent(found::add);
+          } catch (LostFileException e) {
+            if (name.isEmpty()) {
+              throw e;
+            }
+            blocked.accept(name);
+          }
+        });
     return found;
   }
 }

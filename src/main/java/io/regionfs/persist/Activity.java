@@ -1,5 +1,7 @@
 package io.regionfs.persist;
 
+import static io.regionfs.archive.FileNames.upwards;
+
 import io.regionfs.archive.FileStatus;
 import io.regionfs.posix.FileStat;
 import java.time.Instant;
@@ -14,6 +16,7 @@ final class Activity {
 
   final QuietRule rule;
   final Map<String, Seen> seen = new TreeMap<>();
+  Set<String> blocked = Set.of(); // what was seen at and below these names stays
 
   /**
    * One name. It {@code isSteady} if its last change has followed the one before without a pause.
@@ -64,7 +67,8 @@ final class Activity {
 
   /** A lost file is not written any more, even if it stays open. */
   void look(Collection<FileStatus> names, Map<String, Instant> lost, Instant now) {
-    seen.keySet().retainAll(Lists.setOf(names, FileStatus::name));
+    Set<String> all = Lists.setOf(names, FileStatus::name);
+    seen.keySet().removeIf(one -> !all.contains(one) && upwards(one).noneMatch(blocked::contains));
     for (FileStatus status : names) {
       boolean isDirectory = status.stat().isDirectory();
       Seen one = seen.computeIfAbsent(status.name(), name -> new Seen(name, isDirectory, rule));

@@ -78,18 +78,15 @@ public final class History {
     return manifest.without(half.map(Manifest.Assessment::unfinished).orElse(Set.of()));
   }
 
-  /**
-   * Empty if a job gets all of the newest generation, as after more unrest than {@code mostLost}.
-   */
+  /** Empty if a job gets all of the newest. After more unrest than allowed, only rule 3 holds. */
   Optional<Manifest> fallback(Manifest newest, Duration mostLost) throws IOException {
     Manifest.Assessment last = newest.header().assessment();
-    if (last == null
-        || stabilityOf(newest).isWhole()
-        || mostLost.isZero()
-        || last.written().isAfter(last.since().plus(mostLost))) {
+    if (last == null || stabilityOf(newest).isWhole() || mostLost.isZero()) {
       return Optional.empty();
     }
-    return read(last.saves() == null ? savesOf(newest).last() : last.fallback(), newest);
+    long number = last.saves() == null ? savesOf(newest).last() : last.fallback();
+    boolean isLong = last.written().isAfter(last.since().plus(mostLost));
+    return isLong ? Optional.of(newest) : read(number, newest);
   }
 
   /** The marks of generations that are gone. */

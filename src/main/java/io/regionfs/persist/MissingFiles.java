@@ -2,7 +2,9 @@ package io.regionfs.persist;
 
 import static java.util.stream.Collectors.toSet;
 
+import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
+import io.regionfs.archive.FileNames;
 import io.regionfs.archive.FileStatus;
 import io.regionfs.archive.LostFileException;
 import io.regionfs.archive.Progress;
@@ -18,6 +20,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 /**
  * The files that a pass does without, because their host is lost, or because they change whenever
@@ -28,24 +31,52 @@ final class MissingFiles {
   private static final List<String> JOURNALS = List.of("", "-journal", "-wal", "-shm");
 
   private final Map<String, Instant> lost = new ConcurrentHashMap<>();
+  private final Set<String> blocked = ConcurrentHashMap.newKeySet();
   private final Map<String, FileChangedException> busy = new HashMap<>();
 
+  /** The names that show no attributes or entries, as a dead host's directories do for a while. */
+  Set<String> blocked() {
+    return Set.copyOf(blocked);
+  }
+
+  /** Notes which names are blocked, and returns the others. */
+  Collection<FileStatus> list(int root, Exclusions excluded, Workers workers) throws IOException {
+    blocked.clear();
+    return FileStatus.below(root, excluded, workers, blocked::add);
+  }
+
   /** Finds the lost files among those of which the target has no version. That opens each. */
-  void probe(int root, Collection<FileStatus> files, Set<String> stored, Workers workers)
+  void probe(int root, Exclusions excluded, Set<String> stored, Workers workers)
       throws IOException {
     Map<String, Instant> earlier = Map.copyOf(lost);
     lost.clear();
     workers.forEach(
-        files,
+        list(root, excluded, workers),
         file -> {
           if (file.stat().isFile() && !stored.contains(file.version()) && file.isLost(root)) {
             lost.put(file.name(), earlier.getOrDefault(file.name(), Instant.now()));
+          } else if (file.stat().isDirectory() && !file.name().isEmpty() && file.isLost(root)) {
+            blocked.add(file.name());
           }
         });
   }
 
   boolean hasLost() {
-    return !lost.isEmpty();
+    return !lost.isEmpty() || !blocked.isEmpty();
+  }
+
+  /** What a generation has in place of the missing names, as far as the target has the bytes. */
+  List<Manifest.Entry> standIns(Manifest last, List<Manifest.Entry> reusable) {
+    Set<String> absent = names();
+    Set<String> keys = Lists.setOf(reusable, Manifest.Entry::key);
+    return Lists.only(
+        last.entries(),
+        entry ->
+            !absent.isEmpty()
+                && FileNames.upwards(entry.name()).anyMatch(absent::contains)
+                && (entry.file().isFile()
+                    ? keys.contains(entry.key())
+                    : entry.file().sameAs() == null));
   }
 
   /** Returns false if that was known. */
@@ -68,14 +99,14 @@ final class MissingFiles {
 
   /** With their journals. */
   Set<String> names() {
-    return since().keySet().stream()
+    return Stream.concat(since().keySet().stream(), blocked.stream())
         .map(MissingFiles::databaseOf)
         .flatMap(name -> JOURNALS.stream().map(name::concat))
         .collect(toSet());
   }
 
   /** The name itself, unless it is that of a journal. */
-  static String databaseOf(String name) {
+  private static String databaseOf(String name) {
     return name.replaceFirst("(" + String.join("|", JOURNALS) + ")\\z", "");
   }
 
@@ -84,8 +115,8 @@ final class MissingFiles {
   }
 
   void warn(Manifest written, Progress progress) {
-    Set<String> stored = written.files().stream().map(entry -> entry.name()).collect(toSet());
-    for (String name : since().keySet()) {
+    Set<String> stored = Lists.setOf(written.entries(), Manifest.Entry::name);
+    for (String name : Stream.concat(since().keySet().stream(), blocked.stream()).toList()) {
       String why =
           busy.containsKey(name)
               ? "it changes whenever it is read"

@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -81,7 +82,7 @@ final class Pass {
    * A generation before it is written.
    *
    * @param header without a pass
-   * @param standIns the stored copies of files that the snapshot lacks
+   * @param standIns the stored copies of names that the snapshot lacks, sorted
    */
   record Draft(
       Manifest.Header header,
@@ -99,8 +100,11 @@ final class Pass {
     for (TreeSnapshot.Member member : draft.snapshot.members()) {
       items.add(new Item(member, null));
     }
+    Set<String> kept = new HashSet<>();
     for (Manifest.Entry entry : draft.standIns) {
-      if (draft.snapshot.hasDirectory(FileNames.parent(entry.name()))) {
+      String parent = FileNames.parent(entry.name());
+      if (draft.snapshot.hasDirectory(parent) || kept.contains(parent)) {
+        kept.add(entry.name());
         items.add(new Item(new TreeSnapshot.Member(entry.file(), null), entry));
       }
     }

@@ -21,7 +21,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -143,12 +142,10 @@ public final class Persister implements AutoCloseable {
   public Advice look() throws IOException {
     try (Lineage lineage = new Lineage(directory)) {
       Instant now = clock.instant();
+      var names = missing.list(lineage.directory(), options.excluded, workers);
+      assessor.activity.blocked = missing.blocked();
       var verdict =
-          assessor.look(
-              namesBelow(lineage.directory()),
-              missing.since(),
-              now,
-              numberOf(Optional.ofNullable(own)) + 1);
+          assessor.look(names, missing.since(), now, numberOf(Optional.ofNullable(own)) + 1);
       if (verdict.isWriting()) {
         return Advice.WAIT;
       }
@@ -314,8 +311,8 @@ public final class Persister implements AutoCloseable {
     if (trusted.isPresent()) {
       assessor.continueFrom(trusted.get(), history);
     }
-    if (expectsLosses) {
-      missing.probe(root, namesBelow(root), digests.keySet(), workers);
+    if (expectsLosses || missing.hasLost()) {
+      missing.probe(root, options.excluded, digests.keySet(), workers);
     }
     Set<String> absent = missing.names();
     Set<String> changing = Optional.ofNullable(running).map(HoldPolicy::changing).orElse(Set.of());
@@ -328,10 +325,7 @@ public final class Persister implements AutoCloseable {
       Manifest.Header header = header(base, source, root, snapshot);
       requireWhole(snapshot, trusted);
       Stability state = Objects.requireNonNull(header.assessment()).stability();
-      var standIns =
-          Lists.only(
-              trusted.map(Manifest::files).orElse(List.of()),
-              entry -> absent.contains(entry.name()) && reusable.contains(entry));
+      var standIns = missing.standIns(trusted.orElse(Manifest.NONE), reusable);
       var draft = new Pass.Draft(header, snapshot, assessor.activity.logs(), standIns);
       try {
         Pass pass = new Pass(draft, reusable, target, workers);
@@ -349,11 +343,7 @@ public final class Persister implements AutoCloseable {
     }
   }
 
-  private Collection<FileStatus> namesBelow(int root) throws IOException {
-    return FileStatus.below(root, options.excluded, workers);
-  }
-
-  /** Throws if the last save lacks a file. */
+  /** Throws if the newest checkpoint lacks a file. */
   private Manifest.Header header(
       Optional<Generation> base, String source, int root, TreeSnapshot snapshot)
       throws IOException {
@@ -362,6 +352,7 @@ public final class Persister implements AutoCloseable {
     for (String name : missing.since().keySet()) {
       FileStatus.of(root, name).ifPresent(names::add);
     }
+    assessor.activity.blocked = missing.blocked();
     Assessor.Verdict verdict = assessor.look(names, missing.since(), time, numberOf(base) + 1);
     if (verdict.lacking().isPresent()) {
       throw missing.failure(verdict.lacking().get());

@@ -13,6 +13,7 @@ import io.regionfs.archive.FileNames;
 import io.regionfs.persist.Activity.Seen;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +35,7 @@ final class SaveRules {
   final Optional<Seen> marker;
   private final QuietRule rule;
   private final Map<String, Seen> seen;
+  private final Set<String> blocked;
   private final Set<String> baseNames;
   private final Set<Instant> baseTimes;
 
@@ -41,6 +43,7 @@ final class SaveRules {
   SaveRules(Activity activity, Manifest base, Instant stored, boolean hadLarge) {
     rule = activity.rule;
     seen = activity.seen;
+    blocked = activity.blocked;
     baseNames = setOf(base.entries(), Manifest.Entry::name);
     baseTimes = setOf(base.files(), entry -> entry.file().modified());
     List<Seen> files = only(seen.values(), one -> !one.isDirectory);
@@ -123,17 +126,16 @@ final class SaveRules {
 
   /** A missing file of the newest checkpoint, or of the newest one that has its marker. */
   Optional<String> lacking(Map<String, Instant> missing) {
-    var all = only(counted, one -> !missing.isEmpty() && (one.isLarge || !one.isOpen));
+    boolean hasAll = missing.isEmpty() && blocked.isEmpty();
+    var all = only(counted, one -> !hasAll && (one.isLarge || !one.isOpen));
     Instant marked = marker.map(one -> one.changed).orElse(Instant.MIN);
     return Stream.of(all, only(all, one -> !one.changed.isAfter(marked)))
-        .filter(files -> !files.isEmpty())
-        .flatMap(files -> seen.values().stream().filter(lostOf(files, marked, missing)))
-        .map(one -> one.name)
+        .flatMap(files -> files.isEmpty() ? Stream.empty() : lostOf(files, marked, missing))
         .findFirst();
   }
 
   /** A checkpoint is its last file's numbered directory, burst, and overwritten neighbours. */
-  private Predicate<Seen> lostOf(List<Seen> files, Instant marked, Map<String, Instant> lost) {
+  private Stream<String> lostOf(List<Seen> files, Instant marked, Map<String, Instant> lost) {
     var byAge = files.stream().sorted(comparing((Seen one) -> one.changed).reversed()).toList();
     Seen last = byAge.get(0);
     Instant start = last.changed;
@@ -142,21 +144,34 @@ final class SaveRules {
     }
     Instant from = start;
     Instant to = Collections.max(List.of(marked, last.changed));
+    Predicate<Seen> isInBurst = f -> !rule.isPause(f.changed, from) && !rule.isPause(to, f.changed);
     var numbered = upwards(parent(last.name)).filter(at -> !stem(at).equals(at));
     String home = numbered.reduce((lower, upper) -> isNew(upper) ? upper : lower).orElse("/");
     var known = Stream.concat(baseNames.stream(), seen.keySet().stream());
     boolean hasTwin = known.anyMatch(any -> !any.equals(home) && stem(any).equals(stem(home)));
-    return one -> {
+    List<String> found = new ArrayList<>();
+    for (Seen one : only(seen.values(), any -> lost.containsKey(any.name))) {
       boolean isOld = !isNew(last.name) && !isNew(one.name);
-      boolean isInPlace = isOld && parent(one.name).equals(parent(last.name));
-      boolean isLog =
-          one.isLog ? one.isOpen || one.isSteady || !isInPlace : one.isOpen && !one.isLarge;
-      boolean isInBurst = !rule.isPause(one.changed, from) && !rule.isPause(to, one.changed);
-      boolean isNear = isInBurst || (isInPlace && (one.isLarge || one.name.contains("/")));
+      boolean inPlace = isOld && parent(one.name).equals(parent(last.name));
+      boolean log = one.isLog ? one.isOpen || one.isSteady || !inPlace : one.isOpen && !one.isLarge;
+      boolean isNear = isInBurst.test(one) || (inPlace && (one.isLarge || one.name.contains("/")));
       boolean wasThere = !lost.getOrDefault(one.name, to).isBefore(last.began);
       boolean isInside = isIn(one.name, home) && !one.isLog && (wasThere || hasTwin);
-      return lost.containsKey(one.name)
-          && (one == last || isInside || (!isLog && wasThere && isNear));
-    };
+      if (one == last || isInside || (!log && wasThere && isNear)) {
+        found.add(one.name);
+      }
+    }
+    var parts = only(files, one -> isFresh(one) ? isInBurst.test(one) : !isNew(last.name));
+    for (String name : only(blocked, any -> isFresh(last) || isNew(any))) { // has unknown contents
+      var twins = upwards(last.name).filter(at -> stem(at).equals(stem(name)));
+      boolean isPart =
+          twins.anyMatch(at -> isNew(name) || !isNew(at)) || rule.markers().matches(name);
+      if (isPart
+          || (isIn(name, home) && (hasTwin || isNew(home)))
+          || parts.stream().anyMatch(one -> isIn(one.name, name))) {
+        found.add(name);
+      }
+    }
+    return found.stream();
   }
 }

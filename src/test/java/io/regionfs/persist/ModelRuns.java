@@ -3,12 +3,14 @@ package io.regionfs.persist;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.Exclusions;
+import io.regionfs.archive.FileNames;
 import io.regionfs.archive.Workers;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -24,6 +26,7 @@ final class ModelRuns {
   final ModelDirectory directory = new ModelDirectory();
   final Target target = new HeapTarget();
   private final Map<String, Instant> lost = new HashMap<>();
+  private final Set<String> blocked = new HashSet<>();
   private final QuietRule rule;
   private final Workers workers;
   private Assessor assessor;
@@ -46,6 +49,7 @@ final class ModelRuns {
     Restore chosen =
         Restore.of(target, OptionalLong.empty()).orElseThrow().resumable(Duration.ofMinutes(15));
     lost.clear();
+    blocked.clear();
     directory.pass(100_000);
     directory.load(chosen.manifest().entries());
     newest = chosen.newest().manifest().orElseThrow();
@@ -65,7 +69,9 @@ final class ModelRuns {
 
   private Assessor.Verdict verdict() {
     long number = newest == null ? 1 : newest.generation() + 1;
-    return assessor.look(directory.statuses(), lost, directory.now, number);
+    assessor.activity.blocked = blocked;
+    var names = Lists.only(directory.statuses(), one -> !isBlocked(one.name()));
+    return assessor.look(names, lost, directory.now, number);
   }
 
   /** Looks, and begins a pass when {@code Schedule} would. */
@@ -87,9 +93,18 @@ final class ModelRuns {
     }
   }
 
+  /** As a directory that was delegated to a dead host. */
+  void block(String name) {
+    blocked.add(name);
+  }
+
+  private boolean isBlocked(String name) {
+    return FileNames.upwards(name).anyMatch(blocked::contains);
+  }
+
   private Optional<Manifest.Entry> stored(String name) {
     return Stream.ofNullable(newest)
-        .flatMap(one -> one.files().stream())
+        .flatMap(one -> one.entries().stream())
         .filter(entry -> entry.file().name().equals(name))
         .findAny();
   }
@@ -117,7 +132,7 @@ final class ModelRuns {
         directory.nodes.keySet().stream()
             .flatMap(
                 name ->
-                    lost.containsKey(name)
+                    lost.containsKey(name) || isBlocked(name)
                         ? stored(name).stream()
                         : Stream.of(directory.entry(name, pass, logs.contains(name))))
             .toList();

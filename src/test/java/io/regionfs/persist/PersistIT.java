@@ -224,6 +224,30 @@ class PersistIT {
     assertThat(top.resolve("loaded/log")).hasContent("stored");
   }
 
+  @Test
+  @Tag("full")
+  void theLogDirectoryOfADeadHostKeepsItsStoredCopy() throws Exception {
+    try (ClusterFixture cluster = new ClusterFixture(2)) {
+      Path job = Files.createDirectories(cluster.mnt(1).resolve("job/logs")).resolveSibling("");
+      String script = "mkdir -p \"$0/train\"; while echo x >>\"$0/train/loss\"; do sleep 0.1; done";
+      Process rank = shell.start("sh", "-c", script, cluster.mnt(2).resolve("job/logs/rank1"));
+      try {
+        await("the rank has written", () -> Files.exists(job.resolve("logs/rank1/train/loss")));
+        shell.regionfs("persist", job, disk).succeeded();
+        Files.write(job.resolve("step-1.pt"), new byte[2 << 20]);
+        cluster.cluster("cut", 2).succeeded();
+        cluster.cluster("power-off", 2).succeeded();
+      } finally {
+        rank.destroyForcibly().waitFor();
+      }
+      assertThat(shell.regionfs("persist", job, disk).succeeded().err())
+          .containsPattern("logs/rank1.* stored copy is kept");
+    }
+    shell.regionfs("load", disk, top.resolve("loaded")).succeeded();
+    assertThat(top.resolve("loaded/step-1.pt")).hasSize(2 << 20);
+    assertThat(top.resolve("loaded/logs/rank1/train/loss")).content().startsWith("x\n");
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"trap \"\" TERM", "sleep 5"})
   @Tag("full")

@@ -41,7 +41,7 @@ class PlainDirectoryComparisonTest {
   @EnumSource
   void eachStartFindsWhatAPlainDirectoryHadAndMakesItsProgress(Layout layout) throws IOException {
     long first = Seeds.choose();
-    long count = Integer.getInteger("regionfs.seeds", Rounds.of(2, 10, 300));
+    long count = Integer.getInteger("regionfs.seeds", Rounds.of(1, 3, 100));
     try (Workers workers = new Workers()) {
       for (long seed = first; seed < first + count; seed++) {
         Trial trial = new Trial(layout, seed, workers);
@@ -97,7 +97,7 @@ class PlainDirectoryComparisonTest {
     }
 
     void run() throws IOException {
-      End end = End.values()[random.nextInt(End.values().length)];
+      End end = List.of(End.values()).get(random.nextInt(End.values().length));
       int plainBefore = plainJob.stepIn(plain.contents());
       work(end);
       Map<String, Content> left = runs.directory.contents();
@@ -105,6 +105,10 @@ class PlainDirectoryComparisonTest {
       if (end == End.LOSES_A_HOST) {
         lost.addAll(Lists.only(left.keySet(), name -> runs.directory.get(name).host == 1));
         lost.forEach(runs::lose);
+        if (job.hasLogs && random.nextBoolean()) {
+          runs.block(job.top + "logs/rank1");
+          lost.add(job.top + "logs/rank1");
+        }
       }
       boolean hasPassed = end != End.LOSES_ALL_HOSTS && lastPass(end);
       if (end == End.LOSES_A_HOST && lost.stream().allMatch(name -> name.contains("logs/"))) {

@@ -13,7 +13,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * One story for each rule. Its words are NAME for a large file, NAME. for a small one, NAME+ for
  * one that stays open, NAME< for one that is shorter than before, NAME: for one of 100 KiB, -NAME
- * for a removal, !NAME for a loss, and a number for so many seconds.
+ * for a removal, !NAME for a loss, ?NAME for a directory that answers EIO, and a number for so many
+ * seconds.
  */
 class SaveRulesTest {
   @ParameterizedTest
@@ -55,12 +56,20 @@ class SaveRulesTest {
           m | 1/a 1/m. final/a FAILED                             | 1/a 1/m final/a
           m | s/r0/a s/r1/a s/r0/m. FAILED                        | s/r0/a s/r0/m s/r1/a
           m | 1/a 1/m. pass 2/a b pass FAILED                     | 1/a 1/m b
+          m | 1/a 1/m. pass b+ 800 2/a 200 KILLED                 | 1/a 1/m b
           # Not at two starts in a row, unless a marker shows progress
           ''| 1/a 9 pass 2/a KILLED restart 9 pass 3/a KILLED     | 1/a 3/a
           ''| pass a KILLED restart b 9 pass c KILLED restart d KILLED | b c d
           ''| pass a KILLED restart b 9 KILLED restart c KILLED   | b
           m | 1/a 1/m. 2/a WARNED restart 2/a WARNED restart 3/a WARNED | 1/a 1/m 2/a 3/a
           m | 1/a 1/m. 2/a KILLED restart 2/a 2/m. 3/a KILLED     | 1/a 1/m 2/a 2/m
+          # Directories of a dead host
+          ''| 1/a logs/r1/x. 9 pass 2/a ?logs/r1 9 pass           | 1/a 2/a logs/r1/x
+          ''| 1/a 9 pass 2/a ?1 9 pass                            | 1/a 2/a
+          ''| 1/a 9 pass 2/a 2/loader/x. ?2/loader 9 pass         | 1/a
+          m | 1/a m. pass x. 2/a m. ?2 pass                       | 1/a m
+          ''| r0/a r1/a 9 pass r0/b r1/b ?r0 9 pass               | r0/a r1/a
+          ''| a opt/a 9 pass x. a opt/a ?opt 9 pass               | a opt/a
           # Lost files
           m | 1/a m. pass 2/x/rng. 60 2/y/a m. !2/x/rng pass      | 1/a m
           m | 1/a m. pass 2/rng. !2/rng 9 2/a m. pass             | 1/a m
@@ -107,7 +116,7 @@ class SaveRulesTest {
   }
 
   private static void tell(String word, ModelRuns runs) throws IOException {
-    String name = word.replaceAll("^[-!]|[.+<:]$", "");
+    String name = word.replaceAll("^[-!?]|[.+<:]$", "");
     if (word.equals("pass")) {
       runs.pass();
     } else if (word.equals("restart")) {
@@ -119,6 +128,8 @@ class SaveRulesTest {
       IntStream.range(0, 2 * Integer.parseInt(word)).forEach(any -> runs.look());
     } else if (word.startsWith("-")) {
       runs.directory.remove(name);
+    } else if (word.startsWith("?")) {
+      runs.block(name);
     } else if (word.startsWith("!")) {
       runs.lose(name);
     } else if (word.endsWith("<")) {
