@@ -81,7 +81,9 @@ class ArchitectureTest {
           Map.entry("metaserver", Set.of("auth", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("delegation", Set.of("metaserver", "meta", "proto", "model")),
           Map.entry(
-              "origin", Set.of("bucket", "auth", "data", "meta", "rpc", "proto", "posix", "model")),
+              "origin",
+              Set.of(
+                  "archive", "bucket", "auth", "data", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("placement", Set.of("meta", "model")),
           Map.entry("data", Set.of("placement", "verbs", "meta", "rpc", "proto", "posix", "model")),
           Map.entry("restart", Set.of("posix", "model")),

@@ -39,6 +39,15 @@ public final class CacheMessages {
   }
 
   /**
+   * Adds to the options of a cache, for its next imports. This is no part of {@link Add}, because
+   * an older node would ignore it there.
+   *
+   * @param excluded patterns for what is left out
+   * @param writable whether programs may make files in the cache; only before the first import
+   */
+  public record Options(long directory, List<String> excluded, boolean writable) {}
+
+  /**
    * @param keys only to try the bucket; a {@link Login} has to follow
    * @param anyRegion whether the server may name another region than the endpoint's
    */
@@ -71,6 +80,8 @@ public final class CacheMessages {
    * @param remarks about the first few that were left out or have failed
    * @param restricted a path that admits fewer users than its mode says; null: there is none
    * @param listed keys of a bucket; null: none
+   * @param linksOut symbolic links that lead out of the origin; null: none
+   * @param commonParent of the origin and the targets of those links; null if no target exists
    */
   public record Import(
       String origin,
@@ -85,14 +96,16 @@ public final class CacheMessages {
       long failed,
       List<String> remarks,
       @Nullable String restricted,
-      @Nullable Long listed)
+      @Nullable Long listed,
+      @Nullable Long linksOut,
+      @Nullable String commonParent)
       implements Json.Sparse {}
 
   /** Removes the files of a cache for some seconds. */
   public record Remove(long directory) {}
 
   /**
-   * @param finished whether the directory is an ordinary, empty one now
+   * @param finished whether the directory is an ordinary one now
    */
   public record Removed(boolean finished) {}
 
@@ -109,6 +122,7 @@ public final class CacheMessages {
    * @param loadedBytes read from the origin
    * @param hits opens of files whose bytes were in the cluster's memory
    * @param misses opens of files that had to be loaded from the origin
+   * @param excluded as in {@link Options}, like {@code writable}
    */
   public record Cache(
       String directory,
@@ -122,7 +136,9 @@ public final class CacheMessages {
       long loadedBytes,
       long hits,
       long misses,
-      List<Host> hosts) {}
+      List<Host> hosts,
+      List<String> excluded,
+      boolean writable) {}
 
   /**
    * @param unreachable why the host cannot read the origin; null: it can

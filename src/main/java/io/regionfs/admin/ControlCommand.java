@@ -109,6 +109,10 @@ public record ControlCommand<Q, R>(
       new ControlCommand<>(
           "cache-add", CacheMessages.Add.class, Empty.class, Duration.ofMinutes(1));
 
+  public static final ControlCommand<CacheMessages.Options, Empty> CACHE_OPTIONS =
+      new ControlCommand<>(
+          "cache-options", CacheMessages.Options.class, Empty.class, Duration.ofMinutes(1));
+
   public static final ControlCommand<CacheMessages.Login, CacheMessages.LoggedIn> CACHE_LOGIN =
       new ControlCommand<>(
           "cache-login",

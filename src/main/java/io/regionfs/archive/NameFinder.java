@@ -5,11 +5,13 @@ import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds all names below a directory, depth first and sorted, without recursion.
@@ -58,7 +60,11 @@ record NameFinder(int root, Exclusions excluded, Progress progress) {
         boolean directory = isDirectory(name, entry);
         if (directory && isCache(name)) {
           progress.warning(
-              name, "it is a cache, and is left out: 'regionfs cache add' makes it again");
+              name,
+              isWritableCache(name)
+                  ? "it is a cache, and is left out, also the files that programs have made in it:"
+                      + " copy those elsewhere to keep them"
+                  : "it is a cache, and is left out: 'regionfs cache add' makes it again");
           continue;
         }
         receiver.found(name);
@@ -94,10 +100,18 @@ record NameFinder(int root, Exclusions excluded, Progress progress) {
 
   /** Its origin has the files, which may be more than all hosts can hold. */
   private boolean isCache(String name) {
+    return attribute(name, "regionfs.cache") != null;
+  }
+
+  private boolean isWritableCache(String name) {
+    return Arrays.equals(attribute(name, "regionfs.writable"), new byte[] {'1'});
+  }
+
+  private byte @Nullable [] attribute(String name, String attribute) {
     try (DeepPath at = DeepPath.of(root, name)) {
-      return FilesAt.xattr(at.directory(), at.path(), "regionfs.cache") != null;
+      return FilesAt.xattr(at.directory(), at.path(), attribute);
     } catch (SystemCallException e) {
-      return false; // reading it fails, too, and is noted then
+      return null; // reading it fails, too, and is noted then
     }
   }
 

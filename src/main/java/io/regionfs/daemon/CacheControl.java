@@ -3,6 +3,7 @@ package io.regionfs.daemon;
 import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.archive.Exclusions;
 import io.regionfs.bucket.BucketAddress;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Messages;
@@ -21,6 +22,7 @@ import io.regionfs.posix.Users;
 import io.regionfs.proto.BucketRecord;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.CacheImport;
+import io.regionfs.proto.CacheOptions;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.ListedCache;
 import io.regionfs.threads.Environment;
@@ -92,6 +94,28 @@ public record CacheControl(
       boolean old = e.errno() == Errno.EINVAL && e.detail().equals("unknown operation");
       throw new CommandException(
           old ? "the metadata service does not know caches: upgrade it first" : e.detail(), e);
+    }
+    return new ControlCommand.Empty();
+  }
+
+  ControlCommand.Empty addOptions(CacheMessages.Options request) {
+    InodeId top = new InodeId(request.directory());
+    var unused = recordOf(top);
+    if (request.writable() && !new CacheTree(metadata, top).isEmpty()) {
+      throw new CommandException("only a new cache can become writable");
+    }
+    try {
+      var unusedPatterns = new Exclusions(request.excluded());
+      new CacheTree(metadata, top)
+          .addOptions(
+              CacheOptions.newBuilder()
+                  .addAllExcluded(request.excluded())
+                  .setWritable(request.writable())
+                  .build());
+    } catch (IllegalArgumentException e) {
+      throw new CommandException(String.valueOf(e.getMessage()), e);
+    } catch (FsException e) {
+      throw new CommandException(e.detail(), e);
     }
     return new ControlCommand.Empty();
   }
@@ -175,7 +199,9 @@ public record CacheControl(
         state.getFailed(),
         List.copyOf(state.getRemarksList()),
         state.getRestricted().isEmpty() ? null : state.getRestricted(),
-        state.getListed() == 0 ? null : state.getListed());
+        state.getListed() == 0 ? null : state.getListed(),
+        state.getLinksOut() == 0 ? null : state.getLinksOut(),
+        state.getCommonParent().isEmpty() ? null : state.getCommonParent());
   }
 
   CacheMessages.Removed remove(CacheMessages.Remove request) {
@@ -246,7 +272,9 @@ public record CacheControl(
         counts.stream().mapToLong(CacheCounts::getLoadedBytes).sum(),
         Math.max(0, counts.stream().mapToLong(CacheCounts::getOpens).sum() - misses),
         misses,
-        described);
+        described,
+        List.copyOf(record.getOptions().getExcludedList()),
+        record.getOptions().getWritable());
   }
 
   private static String state(CacheRecord record, List<CacheMessages.Host> hosts) {

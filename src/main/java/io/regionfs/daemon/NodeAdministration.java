@@ -244,6 +244,7 @@ record NodeAdministration(
         on(ControlCommand.QUOTA_LIST, unused -> quotas.list()),
         on(ControlCommand.QUOTA_CHECK, quotas::check),
         on(ControlCommand.CACHE_ADD, parts.caches()::add),
+        on(ControlCommand.CACHE_OPTIONS, parts.caches()::addOptions),
         on(ControlCommand.CACHE_LOGIN, parts.caches()::login),
         on(ControlCommand.CACHE_REFRESH, parts.caches()::refresh),
         on(ControlCommand.CACHE_LIST, unused -> parts.caches().list()),

@@ -17,6 +17,7 @@ record UserCaches(CacheControl control, Credentials user, UserPaths paths) {
   List<ControlServer.Handler<?, ?>> handlers() {
     return List.of(
         new ControlServer.Handler<>(ControlCommand.CACHE_ADD, this::add),
+        new ControlServer.Handler<>(ControlCommand.CACHE_OPTIONS, this::addOptions),
         new ControlServer.Handler<>(
             ControlCommand.CACHE_LOGIN, login -> control.login(login, user)),
         new ControlServer.Handler<>(ControlCommand.CACHE_REFRESH, this::refresh),
@@ -32,6 +33,11 @@ record UserCaches(CacheControl control, Credentials user, UserPaths paths) {
       throw new CommandException("permission denied: the directory has to be your own");
     }
     return control.add(request, user);
+  }
+
+  ControlCommand.Empty addOptions(CacheMessages.Options request) {
+    checkOwn(request.directory());
+    return control.addOptions(request);
   }
 
   CacheMessages.Import refresh(CacheMessages.Refresh request) {

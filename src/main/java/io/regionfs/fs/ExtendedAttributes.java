@@ -41,6 +41,7 @@ final class ExtendedAttributes {
   private static final String LIFETIME = "regionfs.lifetime";
   private static final String EXPORTER = "regionfs.exporter";
   private static final byte[] CACHE = Metadata.CACHE.getBytes(StandardCharsets.UTF_8);
+  private static final byte[] ORIGIN = Metadata.ORIGIN.getBytes(StandardCharsets.UTF_8);
   private static final String SELINUX = "security.selinux";
 
   private final Metadata metadata;
@@ -91,6 +92,9 @@ final class ExtendedAttributes {
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED -> eviction.get(inode, plain(text));
       case Metadata.SEALED -> seals.get(inode);
       case Metadata.CACHE -> Messages.originOf(metadata.xattr(inode, CACHE));
+      case Metadata.ORIGIN -> Messages.pathAtOrigin(metadata.xattr(inode, ORIGIN));
+      case Metadata.WRITABLE_CACHE ->
+          new byte[] {(byte) (Messages.isWritable(metadata.xattr(inode, CACHE)) ? '1' : '0')};
       case Metadata.INODE -> Long.toString(inode.value()).getBytes(StandardCharsets.UTF_8);
       case LIFETIME -> exports.lifetime(inode);
       case EXPORTER -> exports.exporter(inode);

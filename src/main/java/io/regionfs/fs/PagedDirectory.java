@@ -1,10 +1,14 @@
 package io.regionfs.fs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Metadata.DirectoryPage;
 import io.regionfs.meta.Metadata.Entry;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -41,6 +45,30 @@ final class PagedDirectory implements OpenDirectory {
   PagedDirectory(Metadata metadata, InodeId directory) {
     this.metadata = metadata;
     this.directory = directory;
+  }
+
+  /** ENOTDIR. EACCES, also for root, for a directory of a cache that the origin does not list. */
+  static PagedDirectory open(Metadata metadata, InodeId directory) {
+    Attributes attributes = metadata.attributes(directory);
+    if (attributes.type() != FileType.DIRECTORY) {
+      throw new FsException(Errno.ENOTDIR, "inode " + directory + " is no directory");
+    }
+    if (attributes.mode() == 0 && isClosed(metadata, directory)) {
+      throw new FsException(Errno.EACCES, "the origin does not list directory " + directory);
+    }
+    return new PagedDirectory(metadata, directory);
+  }
+
+  private static boolean isClosed(Metadata metadata, InodeId directory) {
+    try {
+      byte[] name = Metadata.ORIGIN.getBytes(StandardCharsets.UTF_8);
+      return Messages.isClosed(metadata.xattr(directory, name));
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENODATA) {
+        throw e;
+      }
+      return false;
+    }
   }
 
   @Override

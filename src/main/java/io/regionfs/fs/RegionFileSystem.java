@@ -598,10 +598,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public OpenDirectory openDirectory(InodeId directory) {
     try {
-      if (metadata.attributes(directory).type() != FileType.DIRECTORY) {
-        throw new FsException(Errno.ENOTDIR, "inode " + directory + " is no directory");
-      }
-      return new PagedDirectory(metadata, directory);
+      return PagedDirectory.open(metadata, directory);
     } catch (FsException e) {
       if (directories.removed(directory, e) == null) {
         throw e;

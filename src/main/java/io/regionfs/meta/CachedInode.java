@@ -192,7 +192,8 @@ final class CachedInode {
   }
 
   void put(Attributes value, FileRights rights) {
-    if (value.type() == FileType.DIRECTORY && value.size() == 0) {
+    // A directory without permissions may be a cache's closed one, whose names are not known.
+    if (value.type() == FileType.DIRECTORY && value.size() == 0 && value.mode() != 0) {
       namesComplete = true;
     }
     Attributes before = attributes();

@@ -257,6 +257,7 @@ public final class Membership implements AutoCloseable {
             .setKnowsCopies(true)
             .setKnowsLayouts(true)
             .setKnowsCaches(true)
+            .setKnowsCacheOptions(true)
             .setStaysForCopies(true)
             .setOpensUnderLeases(true)
             .setKnowsEviction(true)

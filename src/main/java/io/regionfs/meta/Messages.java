@@ -23,6 +23,7 @@ import io.regionfs.proto.Caller;
 import io.regionfs.proto.IdRange;
 import io.regionfs.proto.LayoutRecord;
 import io.regionfs.proto.NodeInfo;
+import io.regionfs.proto.OriginRecord;
 import io.regionfs.proto.PartRecord;
 import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.Settle;
@@ -58,13 +59,40 @@ public final class Messages {
         .build();
   }
 
-  /** The path of the origin in a value of {@link Metadata#CACHE}. */
-  public static byte[] originOf(byte[] cache) {
+  /** Parses a value of {@link Metadata#CACHE}. */
+  private static CacheRecord cache(byte[] value) {
     try {
-      return CacheRecord.parseFrom(cache).getOriginBytes().toByteArray();
+      return CacheRecord.parseFrom(value);
     } catch (InvalidProtocolBufferException e) {
       throw new FsException(Errno.EIO, "the record of a cache is damaged", e);
     }
+  }
+
+  /** The path of the origin in a value of {@link Metadata#CACHE}. */
+  public static byte[] originOf(byte[] cache) {
+    return cache(cache).getOriginBytes().toByteArray();
+  }
+
+  public static boolean isWritable(byte[] cache) {
+    return cache(cache).getOptions().getWritable();
+  }
+
+  private static OriginRecord place(byte[] value) {
+    try {
+      return OriginRecord.parseFrom(value);
+    } catch (InvalidProtocolBufferException e) {
+      throw new FsException(Errno.EIO, "the origin of an inode is damaged", e);
+    }
+  }
+
+  /** Whether a value of {@link Metadata#ORIGIN} is that of a directory with unknown names. */
+  public static boolean isClosed(byte[] place) {
+    return place(place).getClosed();
+  }
+
+  /** The path from the origin in such a value. */
+  public static byte[] pathAtOrigin(byte[] place) {
+    return place(place).getPath().toByteArray();
   }
 
   public static Instant instant(Time time) {

@@ -83,6 +83,9 @@ public interface Metadata extends AutoCloseable {
   /** The hidden attribute of a cache's top directory: a {@code CacheRecord}. */
   String CACHE = "regionfs.cache";
 
+  /** Is not stored. "1" for the top directory of a cache in which programs may make files. */
+  String WRITABLE_CACHE = "regionfs.writable";
+
   /** Is not stored. The number of an inode, which in a cache may differ from its st_ino. */
   String INODE = "regionfs.inode";
 

@@ -45,7 +45,7 @@ public record Credentials(
     return new Credentials(uid, gid, Set.of(), 0, UserNamespace.FIRST, false);
   }
 
-  boolean isIn(int group) {
+  public boolean isIn(int group) {
     return group == gid || groups.contains(group);
   }
 

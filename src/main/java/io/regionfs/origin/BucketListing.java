@@ -1,5 +1,6 @@
 package io.regionfs.origin;
 
+import io.regionfs.archive.Exclusions;
 import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.bucket.StoredObject;
 import io.regionfs.meta.Messages;
@@ -21,6 +22,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The keys of a bucket as a tree. All pages are fetched before anything is imported. So a failed
@@ -69,9 +71,13 @@ final class BucketListing implements OriginTree {
 
   @Override
   public void load(ImportProgress progress, LongConsumer checkRoom) throws IOException {
+    Exclusions excluded = new Exclusions(cache.getOptions().getExcludedList());
     bucket.listAll(
         "",
         object -> {
+          if (isBelow(excluded, NativeText.of(object.key()))) {
+            return;
+          }
           count(NativeText.of(object.key()));
           progress.listed(keys);
           if (fits()) {
@@ -101,6 +107,14 @@ final class BucketListing implements OriginTree {
   @Override
   public void load(String path) throws IOException {
     bucket.find(NativeText.shown(path)).ifPresent(object -> add(object, new ImportProgress()));
+  }
+
+  private static boolean isBelow(Exclusions excluded, String key) {
+    if (excluded.isEmpty() || key.indexOf(0) >= 0) {
+      return false;
+    }
+    return Stream.iterate(key, path -> !path.isEmpty(), OriginDirectory::parentOf)
+        .anyMatch(excluded::matches);
   }
 
   /** Keys come in order, so each directory that the last key was not in is new. */
@@ -194,8 +208,8 @@ final class BucketListing implements OriginTree {
   }
 
   @Override
-  public List<String> list(String path) {
-    return List.copyOf(namesIn(path).keySet());
+  public Listing list(String path) {
+    return new Listing(namesIn(path).keySet().stream().sorted().toList(), () -> {});
   }
 
   @Override

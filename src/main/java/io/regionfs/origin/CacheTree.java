@@ -12,6 +12,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.proto.CacheEntry;
+import io.regionfs.proto.CacheOptions;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.DirectoryEntry;
@@ -64,6 +65,47 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
 
   void update(CacheRecord record) {
     var unused = metadata.changeCache(change(top).setRecord(record));
+  }
+
+  public boolean isEmpty() {
+    return metadata.listWithAttributes(top, 0).getEntriesList().isEmpty();
+  }
+
+  /** EOPNOTSUPP if the service or a host would ignore them. */
+  public void addOptions(CacheOptions options) {
+    var unused = metadata.changeCache(change(top).setOptions(options));
+    if (!record().hasOptions()) {
+      throw new FsException(
+          Errno.EOPNOTSUPP,
+          "the metadata service does not know --exclude and --writable: upgrade it first");
+    }
+  }
+
+  /** Whether an inode in a writable cache shows the origin, and was not made by a program. */
+  boolean isImported(Attributes inode) {
+    try {
+      return inode.type() == FileType.FILE
+          ? inode.hasOrigin()
+          : placeOf(metadata, inode.inode()).getCache() == top.value();
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENODATA && e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /** Whether the symbolic link has this target. False if it is gone. */
+  boolean hasTarget(Attributes link, String target) {
+    try {
+      return link.size() == target.length()
+          && bytes(target).equals(ByteString.copyFrom(metadata.readLink(link.inode())));
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return false;
+    }
   }
 
   /** ENOSPC, with the heap that would do, unless the service has room for so many bytes. */
@@ -119,40 +161,71 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
     return CacheEntry.newBuilder().setName(bytes(name)).setReplaces(inode.value()).build();
   }
 
+  /** The result of {@link #empty}. */
+  enum Emptied {
+    WHOLLY,
+    /** What programs have made there is left, with the directories above it. */
+    BUT_FOR_NEW_FILES,
+    STOPPED
+  }
+
   /**
-   * Removes everything below a directory. Returns false if it was told to stop.
+   * Removes everything of the origin below a directory.
    *
+   * @param writable as the cache is
    * @param goOn is told how many names were removed since its last call
    */
-  boolean empty(InodeId directory, IntPredicate goOn) {
+  Emptied empty(InodeId directory, boolean writable, IntPredicate goOn) {
+    Emptied result = Emptied.WHOLLY;
+    long after = 0;
     while (true) {
-      List<DirectoryEntry> page = metadata.listWithAttributes(directory, 0).getEntriesList();
+      List<DirectoryEntry> page = metadata.listWithAttributes(directory, after).getEntriesList();
       if (page.isEmpty()) {
-        return true;
+        return result;
       }
       List<CacheEntry> removals = new ArrayList<>();
+      int staying = 0;
       for (DirectoryEntry entry : page) {
+        after = writable ? entry.getCookie() : 0;
+        if (writable && !isImported(entry)) {
+          result = Emptied.BUT_FOR_NEW_FILES;
+          continue;
+        }
         InodeId inode = new InodeId(entry.getInode());
-        if (Messages.type(entry.getType()) == FileType.DIRECTORY && !empty(inode, goOn)) {
-          return false;
+        if (Messages.type(entry.getType()) == FileType.DIRECTORY) {
+          Emptied below = empty(inode, writable, goOn);
+          if (below == Emptied.STOPPED) {
+            return below;
+          } else if (below == Emptied.BUT_FOR_NEW_FILES) {
+            result = below;
+            staying++; // the service keeps it
+          }
         }
         removals.add(removal(text(entry.getName()), inode));
       }
       var unused = change(directory, removals);
-      if (!goOn.test(removals.size())) {
-        return false;
+      if (!removals.isEmpty() && !goOn.test(removals.size() - staying)) {
+        return Emptied.STOPPED;
       }
     }
   }
 
+  private boolean isImported(DirectoryEntry entry) {
+    return metadata
+        .completed(entry)
+        .filter(whole -> isImported(Messages.attributes(whole.getAttributes())))
+        .isPresent();
+  }
+
   /**
-   * Removes all files, and makes the top an ordinary directory. Returns false if the time was over
-   * before that; another call goes on.
+   * Removes all files of the origin, and makes ordinary directories of those that are left. Returns
+   * false if the time was over before that; another call goes on.
    */
   public boolean remove(Environment environment, Duration time) {
     long deadline = environment.nanos() + time.toNanos();
     update(record().toBuilder().setRemoving(true).build());
-    if (!empty(top, removed -> environment.nanos() - deadline < 0)) {
+    IntPredicate inTime = removed -> environment.nanos() - deadline < 0;
+    if (empty(top, record().getOptions().getWritable(), inTime) == Emptied.STOPPED) {
       return false;
     }
     var unused = metadata.changeCache(change(top).setEnd(true));

@@ -47,6 +47,12 @@ final class DirectoryRights {
     return found.with(both);
   }
 
+  /** What a directory becomes that the origin has let the user open, but not list. */
+  Found closed(String path) throws IOException {
+    wider.remove(path);
+    return origin.directory(path).asClosed();
+  }
+
   /** Examines the directories from the top down to this one again, and narrows their rights. */
   void narrowDownTo(String path) throws IOException {
     Attributes present = tree.lookup("");

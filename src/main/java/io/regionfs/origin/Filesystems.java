@@ -1,8 +1,13 @@
 package io.regionfs.origin;
 
 import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.MountTable;
+import io.regionfs.posix.SystemCallException;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 
@@ -15,6 +20,27 @@ final class Filesystems {
       Pattern.compile("nfs4?|cifs|smb3|afs|gpfs|9p|virtiofs|fuse.*");
 
   private final Map<Long, String> types = new ConcurrentHashMap<>();
+  private final Map<Long, Set<String>> unsupportedAcls = new ConcurrentHashMap<>();
+
+  /** Asks the first directory of each filesystem which kinds of ACL the filesystem lacks. */
+  void learnAcls(int directory, FileStat stat) throws SystemCallException {
+    if (!unsupportedAcls.containsKey(stat.filesystem())) {
+      Set<String> lacking = new HashSet<>();
+      for (String kind : List.of(Acls.POSIX, Acls.NFS4)) {
+        if (FilesAt.lacksXattr(directory, kind)) {
+          lacking.add(kind);
+        }
+      }
+      unsupportedAcls.put(stat.filesystem(), lacking);
+    }
+  }
+
+  /**
+   * @param kind the name of the ACL's attribute
+   */
+  boolean mayHaveAcl(FileStat file, String kind) {
+    return !unsupportedAcls.getOrDefault(file.filesystem(), Set.of()).contains(kind);
+  }
 
   boolean isFuse(FileStat file) {
     return typeOf(file).startsWith("fuse");

@@ -3,8 +3,12 @@ package io.regionfs.origin;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.FileType;
+import io.regionfs.posix.NativeText;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheImport;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** The counts and remarks of one import. Safe for use by many threads. */
 final class ImportProgress {
@@ -12,6 +16,10 @@ final class ImportProgress {
 
   @GuardedBy("this")
   private final CacheImport.Builder state = CacheImport.newBuilder();
+
+  /** The lowest directory that has the origin and the targets of its links, from the root. */
+  @GuardedBy("this")
+  private @Nullable List<String> commonParent;
 
   synchronized CacheImport state() {
     return state.build();
@@ -44,6 +52,18 @@ final class ImportProgress {
   synchronized void restricted(String shownPath) {
     if (state.getRestricted().isEmpty()) {
       state.setRestricted(shownPath);
+    }
+  }
+
+  /**
+   * @param target null if it does not exist
+   */
+  synchronized void leadsOut(List<String> origin, @Nullable List<String> target) {
+    state.setLinksOut(state.getLinksOut() + 1);
+    if (target != null) {
+      List<String> before = Objects.requireNonNullElse(commonParent, origin);
+      commonParent = List.copyOf(before.subList(0, LinkTargets.common(before, target)));
+      state.setCommonParent(NativeText.shown("/" + String.join("/", commonParent)));
     }
   }
 

@@ -46,7 +46,7 @@ final class LocalOrigin implements AutoCloseable {
   private final LongAdder loadedBytes = new LongAdder();
 
   @GuardedBy("this")
-  private @Nullable ImportProgress lastImport;
+  private @Nullable TreeImport lastImport;
 
   /**
    * @param tree with the client for changes
@@ -117,10 +117,12 @@ final class LocalOrigin implements AutoCloseable {
     return new TreeImport(environment, tree, cache, origins.apply(cache).tree(cache), imports);
   }
 
-  /** Begins an import unless one is running. */
+  /** Begins an import unless one is running with the same options. */
   synchronized CacheImport beginImport(CacheRecord cache) {
-    if (lastImport == null || lastImport.state().getFinished()) {
-      lastImport = newImport(cache).start();
+    if (lastImport == null || !lastImport.isRunningAs(cache)) {
+      TreeImport next = newImport(cache);
+      next.start(lastImport);
+      lastImport = next;
     }
     return lastImport.state();
   }

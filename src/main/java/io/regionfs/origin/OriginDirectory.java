@@ -17,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads an origin with the rights of the user who added it. It opens everything for reading only,
@@ -47,7 +48,7 @@ final class OriginDirectory implements OriginTree {
     this.reader = Messages.credentials(cache.getReader());
     this.guarded = cache.getGuarded();
     this.filesystems = filesystems;
-    this.modes = new OriginModes(filesystems);
+    this.modes = new OriginModes(filesystems, reader, guarded, cache.getOptions().getWritable());
   }
 
   @FunctionalInterface
@@ -101,13 +102,14 @@ final class OriginDirectory implements OriginTree {
   @Override
   public Found directory(String path) throws IOException {
     Found found = in(path, directory -> find(directory, ".", true));
-    if (!path.isEmpty() || !guarded) {
+    if (!path.isEmpty() || !guarded || found.closed()) {
       return found;
     }
     Rights rights = found.rights();
     List<String> way = names(top);
     for (int depth = way.size() - 1; depth >= 0; depth--) {
-      Found above = in(way.subList(0, depth), directory -> find(directory, ".", true));
+      Found above =
+          in(way.subList(0, depth), at -> modes.examine(at, ".", FilesAt.stat(at, ".", true)));
       rights = rights.within(above.rights().below(), reader.uid());
     }
     boolean restricted = found.restricted() || !rights.admitsSameAs(found.rights());
@@ -115,10 +117,19 @@ final class OriginDirectory implements OriginTree {
   }
 
   @Override
-  public List<String> list(String path) throws IOException {
-    return in(path, directory -> use(open(directory, "."), FilesAt::list)).stream()
-        .map(FilesAt.Entry::name)
-        .toList();
+  public Listing list(String path) throws IOException {
+    return in(
+        path,
+        directory -> {
+          int listed = open(directory, ".");
+          try {
+            List<String> names = FilesAt.list(listed).stream().map(FilesAt.Entry::name).toList();
+            return new Listing(names, () -> LibC.INSTANCE.close(listed));
+          } catch (IOException | RuntimeException e) {
+            LibC.INSTANCE.close(listed);
+            throw e;
+          }
+        });
   }
 
   @Override
@@ -141,19 +152,45 @@ final class OriginDirectory implements OriginTree {
         });
   }
 
-  /** As with cp(1), only root can give files to other users. */
   private Found find(int directory, String name, boolean fresh) throws IOException {
     FileStat stat = FilesAt.stat(directory, name, fresh);
-    int owner = reader.uid() == 0 ? stat.uid() : reader.uid();
-    if (stat.type() == FileStat.SYMLINK) {
-      Rights all = new Rights(owner, stat.gid(), 0777);
-      return new Found(stat, all, FilesAt.readLink(directory, name), false);
+    if (!stat.isDirectory()) {
+      return modes.examine(directory, name, stat);
     }
-    int shown = modes.withinAcl(directory, name, stat);
-    int mode = guarded ? modes.withinServer(directory, name, stat, shown) : shown;
-    boolean refused = guarded && owner != reader.uid() && !modes.admitsOwner(directory, name, stat);
-    Rights rights = new Rights(refused ? reader.uid() : owner, stat.gid(), mode);
-    return new Found(stat, rights, "", refused || mode != shown);
+    boolean listable = use(FilesAt.open(directory, name, STEP, 0), inner -> mayList(inner, stat));
+    Found found = modes.examine(directory, name, stat);
+    return listable ? found : found.asClosed();
+  }
+
+  /** Names are of no use without their attributes, so this also needs the right to search. */
+  private boolean mayList(int directory, FileStat stat) throws IOException {
+    try {
+      LibC.INSTANCE.close(open(directory, "."));
+    } catch (SystemCallException e) {
+      if (!is(e, Errno.EACCES)) {
+        throw e;
+      }
+      return false;
+    }
+    filesystems.learnAcls(directory, stat);
+    return true;
+  }
+
+  @Override
+  public LinkTargets.@Nullable Step look(List<String> path) throws IOException {
+    String name = path.get(path.size() - 1);
+    try {
+      return in(
+          path.subList(0, path.size() - 1),
+          directory -> {
+            FileStat stat = FilesAt.stat(directory, name);
+            boolean link = stat.type() == FileStat.SYMLINK;
+            return new LinkTargets.Step(
+                stat.isDirectory(), link ? FilesAt.readLink(directory, name) : null);
+          });
+    } catch (SystemCallException e) {
+      return null; // a program that follows the link gets the error itself
+    }
   }
 
   boolean isFuse(FileStat file) throws IOException {

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The names of an {@link Origin}, as one import sees them. Paths are relative to the origin, and
@@ -22,10 +23,20 @@ interface OriginTree {
    * @param rights in the cache; they permit nobody more than the origin does
    * @param target of a symbolic link; else empty
    * @param restricted whether a server or a directory above the origin has narrowed the rights
+   * @param closed whether it is a directory that the origin refuses to list
    */
-  record Found(FileStat stat, Rights rights, String target, boolean restricted) {
+  record Found(FileStat stat, Rights rights, String target, boolean restricted, boolean closed) {
+    Found(FileStat stat, Rights rights, String target, boolean restricted) {
+      this(stat, rights, target, restricted, false);
+    }
+
+    /** The same directory, which nobody can use because its names are not known. */
+    Found asClosed() {
+      return new Found(stat, new Rights(rights.uid(), rights.gid(), 0), "", false, true);
+    }
+
     Found with(Rights other) {
-      return new Found(stat, other, target, restricted);
+      return new Found(stat, other, target, restricted, closed);
     }
 
     CacheEntry.Builder entry(String name, FileType type) {
@@ -35,8 +46,20 @@ interface OriginTree {
           .setMode(rights.mode())
           .setUid(rights.uid())
           .setGid(rights.gid())
+          .setClosed(closed)
           .setMtime(Messages.time(stat.modified()))
           .setCtime(Messages.time(stat.changed()));
+    }
+  }
+
+  /**
+   * The names of a directory, which stays open until {@link #close}. Lustre fetches attributes
+   * ahead only for the thread that has the directory open and examines its names in this order.
+   */
+  record Listing(List<String> names, Runnable release) implements AutoCloseable {
+    @Override
+    public void close() {
+      release.run();
     }
   }
 
@@ -63,7 +86,7 @@ interface OriginTree {
 
   Found directory(String path) throws IOException;
 
-  List<String> list(String path) throws IOException;
+  Listing list(String path) throws IOException;
 
   /**
    * Leaves out the names that are gone.
@@ -72,4 +95,12 @@ interface OriginTree {
    */
   Map<String, Found> find(String path, List<String> names, Predicate<String> fresh)
       throws IOException;
+
+  /**
+   * What is at a path from this host's root, which may be outside of the origin. Null if there is
+   * nothing that the user can see. It opens no file, and follows no link.
+   */
+  default LinkTargets.@Nullable Step look(List<String> path) throws IOException {
+    return null;
+  }
 }

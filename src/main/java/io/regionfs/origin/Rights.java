@@ -4,8 +4,8 @@ import io.regionfs.model.Attributes;
 import io.regionfs.proto.CacheLimit;
 
 /**
- * Who may use an inode of a cache. Nobody can write there. The write bits are kept so that the
- * kernel passes such a call on, and the program gets EROFS instead of EACCES.
+ * Who may use an inode of a cache. Whoever may write at the origin keeps the write bit, so that the
+ * kernel passes such a call on, and the program gets EROFS as in a read-only mount.
  *
  * @param mode the nine permission bits
  */
@@ -26,6 +26,11 @@ record Rights(int uid, int gid, int mode) {
   /** What these rights to a directory permit below it: all to those who may search it. */
   Rights below() {
     return new Rights(uid, gid, (mode & SEARCH_BITS) * 07);
+  }
+
+  /** For a directory in which write bits count: {@link #within} does not narrow those. */
+  Rights writableByOwner() {
+    return new Rights(uid, gid, (mode & ~WRITE_BITS) | (OWNER_BITS & WRITE_BITS));
   }
 
   /** Whether both let the same users read and search. */

@@ -1,76 +1,64 @@
 package io.regionfs.origin;
 
+import static java.util.function.Predicate.not;
+
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.origin.NameChanges.Batch;
 import io.regionfs.origin.OriginTree.Found;
-import io.regionfs.posix.FileStat;
-import io.regionfs.posix.MountTable;
-import io.regionfs.posix.NativeText;
-import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the tree of a cache equal to its origin. Many threads examine a batch of names each,
- * because an origin answers slowly. Only differences are committed. What cannot be examined stays
- * as it is.
+ * Makes the tree of a cache equal to its origin. What cannot be examined stays as it is.
+ *
+ * <p>An origin answers slowly, so many directories are imported at once. The thread that has listed
+ * a directory examines its names from the first on, for which the origin may fetch ahead ({@link
+ * OriginTree.Listing}). If that would take long, idle threads examine them from the last on.
  */
 final class TreeImport {
   private static final Logger LOG = LoggerFactory.getLogger(TreeImport.class);
 
-  /** PATH_MAX, without the NUL. */
-  private static final int MOST_PATH_BYTES = 4095;
-
-  /** A second change within this time may get the same change time. */
-  private static final Duration CLOCK_TICK = Duration.ofMillis(20);
-
-  /** The same for a filesystem that keeps whole seconds. */
-  private static final Duration COARSE_TICK = Duration.ofSeconds(1);
-
   /** By so much the origin's clock may be behind. */
   private static final Duration CLOCK_SKEW = Duration.ofMinutes(5);
 
+  /** A thread asks for help if the rest of its directory would take longer. */
+  private static final Duration ALONE = Duration.ofSeconds(1);
+
   private final Environment environment;
-  private final Instant began;
   private final CacheTree tree;
   private final CacheRecord cache;
   private final OriginTree origin;
   private final Executor threads;
   private final AtomicInteger steps = new AtomicInteger();
   private final CompletableFuture<Void> walked = new CompletableFuture<>();
-
-  /** These are not even examined: a request to RegionFS may wait for this node. */
-  private final Set<String> barred =
-      MountTable.now().mounts().stream()
-          .filter(OriginIdentity::isBarred)
-          .map(mount -> NativeText.of(mount.mountPoint().toString()))
-          .collect(Collectors.toSet());
-
+  private final CompletableFuture<Void> finished = walked.thenRun(this::finish);
   private final ImportProgress progress = new ImportProgress();
   private final DirectoryRights directories;
+  private final OriginScan scan;
+  private final NameChanges changes;
 
   /** The service has refused a change, so further ones are not tried. */
   private volatile boolean stopped;
@@ -82,12 +70,15 @@ final class TreeImport {
       OriginTree origin,
       Executor threads) {
     this.environment = environment;
-    this.began = environment.timeOfDay();
     this.tree = tree;
     this.cache = cache;
     this.origin = origin;
-    this.directories = new DirectoryRights(tree, cache, origin);
     this.threads = threads;
+    this.directories = new DirectoryRights(tree, cache, origin);
+    this.scan = new OriginScan(environment, cache, origin, progress);
+    boolean writable = cache.getOptions().getWritable();
+    Instant newAfter = environment.timeOfDay().minus(CLOCK_SKEW);
+    this.changes = new NameChanges(tree, origin, directories, progress, writable, newAfter);
   }
 
   @FunctionalInterface
@@ -95,29 +86,52 @@ final class TreeImport {
     void run() throws IOException, InterruptedException;
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // finish() notes its own failure
-  ImportProgress start() {
-    walked.thenRun(this::finish);
-    later(
-        "",
-        () -> {
-          origin.load(progress, tree::checkRoom);
-          Attributes present = tree.lookup("");
-          Found top = directories.narrowed("", noted("", directories.examine("")), present);
-          if (differs(present, top)) {
-            directories.follow(tree.top(), top);
-          }
-          importDirectory(tree.top(), "");
-        });
-    return progress;
+  /**
+   * @param earlier has to finish first, or it could add what this import has removed
+   */
+  @SuppressWarnings("FutureReturnValueIgnored") // a step notes its own failure
+  void start(@Nullable TreeImport earlier) {
+    if (earlier == null) {
+      later("", this::importTop);
+    } else {
+      earlier.finished.whenComplete((done, failure) -> later("", this::importTop));
+    }
+  }
+
+  CacheImport state() {
+    return progress.state();
+  }
+
+  /** Whether it has yet to finish, and does what an import with this record would. */
+  boolean isRunningAs(CacheRecord other) {
+    return !state().getFinished() && cache.getOptions().equals(other.getOptions());
+  }
+
+  private void importTop() throws IOException, InterruptedException {
+    origin.load(progress, tree::checkRoom);
+    Attributes present = tree.lookup("");
+    Found top = directories.narrowed("", scan.noted("", directories.examine("")), present);
+    if (changes.differs(present, top)) {
+      directories.follow(tree.top(), top);
+    }
+    importDirectory(tree.top(), "");
   }
 
   private void later(String path, Step step) {
     steps.incrementAndGet();
-    threads.execute(() -> run(path, step));
+    threads.execute(
+        () -> {
+          try {
+            attempt(path, step);
+          } finally {
+            if (steps.decrementAndGet() == 0) {
+              walked.complete(null);
+            }
+          }
+        });
   }
 
-  private void run(String path, Step step) {
+  private void attempt(String path, Step step) {
     try {
       if (!stopped) {
         step.run();
@@ -126,223 +140,77 @@ final class TreeImport {
       failed(path, String.valueOf(e.getMessage()));
     } catch (InterruptedException | RuntimeException e) {
       stop(path, e);
-    } finally {
-      if (steps.decrementAndGet() == 0) {
-        walked.complete(null);
-      }
     }
   }
 
-  private void importDirectory(InodeId directory, String path) throws IOException {
-    Set<String> names = new TreeSet<>();
-    try {
-      names.addAll(origin.list(path));
-    } catch (IOException e) {
-      if (!OriginDirectory.is(e, Errno.EACCES)) {
-        throw e;
-      }
-      leftOut(path, "its content may not be read");
-    }
-    Set<String> listed = Set.copyOf(names);
-    Map<String, Attributes> present = tree.list(directory);
-    names.addAll(present.keySet());
-    List<String> all = List.copyOf(names);
-    for (int first = 0; first < all.size(); first += CacheTree.BATCH) {
-      List<String> batch = all.subList(first, Math.min(all.size(), first + CacheTree.BATCH));
-      List<String> examined =
-          batch.stream()
-              .filter(listed::contains)
-              .filter(name -> admitOrReport(path, name))
-              .toList();
-      later(
-          path,
-          () -> {
-            Map<String, Found> found = find(path, examined, present);
-            importNames(new Batch(directory, path, batch, found, present, false));
-          });
-    }
-  }
-
-  private boolean admitOrReport(String directory, String name) {
-    String path = OriginDirectory.join(directory, name);
-    if (name.length() > Name.MAX_BYTES || path.length() > MOST_PATH_BYTES) {
-      leftOut(path, "its path is too long");
-      return false;
-    }
-    if (barred.contains(origin.absolute(path))) {
-      leftOut(path, "RegionFS or /proc is mounted there");
-      return false;
-    }
-    return true;
-  }
-
-  /** Looks again at files that have just changed, when a further change would show. */
-  private Map<String, Found> find(String path, List<String> names, Map<String, Attributes> present)
+  private void importDirectory(InodeId directory, String path)
       throws IOException, InterruptedException {
+    OriginTree.Listing listing;
     try {
-      Instant examined = environment.timeOfDay();
-      Map<String, Found> found = origin.find(path, names, present::containsKey);
-      Duration pause =
-          found.values().stream()
-              .map(one -> pauseAfter(one.stat(), examined))
-              .reduce(Duration.ZERO, (one, other) -> one.compareTo(other) > 0 ? one : other);
-      if (pause.isZero() || !origin.hasChangeTimes()) {
-        return found;
-      }
-      environment.sleep(pause);
-      return origin.find(path, names, name -> true);
+      listing = origin.list(path);
     } catch (IOException e) {
-      if (!OriginDirectory.is(e, Errno.EACCES)) {
+      if (path.isEmpty() || !OriginDirectory.is(e, Errno.EACCES)) {
         throw e;
       }
-      names.forEach(name -> leftOut(OriginDirectory.join(path, name), "it may not be examined"));
-      return Map.of();
+      changes.close(directory, scan.noted(path, directories.closed(path)));
+      return;
+    }
+    try (listing) {
+      Map<String, Attributes> present = tree.list(directory);
+      Set<String> listed = new LinkedHashSet<>(listing.names());
+      Deque<Step> left = new ConcurrentLinkedDeque<>();
+      for (List<String> names : batches(List.copyOf(listed))) {
+        left.add(() -> importNames(directory, path, names, present));
+      }
+      List<String> gone = present.keySet().stream().filter(not(listed::contains)).toList();
+      for (List<String> names : batches(gone)) { // first, for the room that they free in a quota
+        commit(new Batch(directory, path, names, Map.of(), present, false));
+      }
+      workThrough(path, left);
     }
   }
 
-  private static Duration pauseAfter(FileStat stat, Instant examined) {
-    boolean coarse = stat.changed().equals(stat.changed().truncatedTo(ChronoUnit.SECONDS));
-    Duration tick = coarse ? COARSE_TICK : CLOCK_TICK;
-    boolean recent = Duration.between(stat.changed(), examined).abs().compareTo(tick) < 0;
-    return stat.isFile() && recent ? tick : Duration.ZERO;
+  private static List<List<String>> batches(List<String> names) {
+    List<List<String>> batches = new ArrayList<>();
+    for (int first = 0; first < names.size(); first += CacheTree.BATCH) {
+      batches.add(names.subList(first, Math.min(names.size(), first + CacheTree.BATCH)));
+    }
+    return batches;
   }
 
-  /**
-   * Some names of one directory.
-   *
-   * @param found at the origin
-   * @param present in the cache
-   * @param outdated whether a read has shown that the cache has an old version
-   */
-  private record Batch(
-      InodeId directory,
-      String path,
-      List<String> names,
-      Map<String, Found> found,
-      Map<String, Attributes> present,
-      boolean outdated) {}
-
-  private void importNames(Batch batch) throws IOException {
-    List<CacheEntry> changes = new ArrayList<>();
-    Map<String, InodeId> below = new HashMap<>();
-    for (String name : batch.names) {
-      CacheEntry change = changeOf(batch, name, below);
-      if (change != null) {
-        changes.add(change);
+  private void workThrough(String path, Deque<Step> left) {
+    int all = left.size();
+    long start = environment.nanos();
+    boolean helped = false;
+    int done = 0;
+    for (Step next; (next = left.pollFirst()) != null; ) {
+      attempt(path, next);
+      long each = (environment.nanos() - start) / ++done;
+      if (!helped && each * (all - done) > ALONE.toNanos()) {
+        helped = true;
+        for (int i = done + 1; i < all; i++) {
+          later(path, () -> Objects.requireNonNullElse(left.pollLast(), () -> {}).run());
+        }
       }
     }
-    if (changes.stream().anyMatch(change -> mayBeNewerThanItsDirectories(batch, change))) {
-      directories.narrowDownTo(batch.path);
-    }
-    try {
-      below.putAll(tree.change(batch.directory, changes));
-    } catch (FsException e) {
-      if (e.errno() == Errno.EDQUOT) { // the changes before the refused one were made
-        Map<String, Attributes> now = tree.list(batch.directory);
-        changes.stream().filter(change -> isMade(change, now)).forEach(this::committed);
-      }
-      throw e;
-    }
-    changes.forEach(this::committed);
-    below.forEach(
-        (name, inode) -> {
-          String child = OriginDirectory.join(batch.path, name);
-          later(child, () -> importDirectory(inode, child));
-        });
   }
 
-  /**
-   * Null if the name stays as it is.
-   *
-   * @param below gets the name if it stays a directory
-   */
-  private @Nullable CacheEntry changeOf(Batch batch, String name, Map<String, InodeId> below) {
-    String path = OriginDirectory.join(batch.path, name);
-    Attributes old = batch.present.get(name);
-    Found now = batch.found.get(name);
-    if (old != null && old.type() == FileType.DIRECTORY) {
-      if (now != null && now.stat().isDirectory()) {
-        below.put(name, old.inode());
-        now = directories.narrowed(path, now, old);
-      } else {
-        var unused = tree.empty(old.inode(), progress::removed);
-      }
-    }
-    CacheEntry.Builder wanted = now == null ? null : wanted(batch.path, name, noted(path, now));
-    if (now == null || wanted == null) {
-      return old == null ? null : CacheTree.removal(name, old.inode());
-    }
-    if (old == null || batch.outdated || differs(old, now)) {
-      return wanted.setReplaces(old == null ? 0 : old.inode().value()).build();
-    }
-    if (now.stat().isFile()) {
-      progress.shows(now.stat().size());
-    }
-    return null;
+  private void importNames(
+      InodeId directory, String path, List<String> names, Map<String, Attributes> present)
+      throws IOException, InterruptedException {
+    OriginScan.Result found = scan.examine(path, names, present::containsKey);
+    List<String> examined = names.stream().filter(not(found.refused()::contains)).toList();
+    commit(new Batch(directory, path, examined, found.shown(), present, false));
   }
 
-  /** Whether a directory above it may have been closed since this import has examined it. */
-  private boolean mayBeNewerThanItsDirectories(Batch batch, CacheEntry change) {
-    return change.getTypeValue() != 0
-        && origin.hasChangeTimes()
-        && (batch.outdated || Messages.instant(change.getCtime()).isAfter(began.minus(CLOCK_SKEW)));
-  }
-
-  private static boolean isMade(CacheEntry change, Map<String, Attributes> names) {
-    Attributes now = names.get(CacheTree.text(change.getName()));
-    return (now == null ? 0 : now.inode().value()) != change.getReplaces();
-  }
-
-  private void committed(CacheEntry change) {
-    progress.committed(change);
-    if (change.getTypeValue() != 0 && Messages.type(change.getType()) == FileType.FILE) {
-      progress.shows(change.getSize());
-    }
-  }
-
-  private Found noted(String path, Found found) {
-    if (found.restricted()) {
-      progress.restricted(origin.shown(path));
-    }
-    return found;
-  }
-
-  /** Null if the cache does not show it. */
-  private CacheEntry.@Nullable Builder wanted(String directory, String name, Found found) {
-    FileStat stat = found.stat();
-    if (stat.isFile()) {
-      return found.entry(name, FileType.FILE).setSize(stat.size());
-    }
-    if (stat.isDirectory()) {
-      return found.entry(name, FileType.DIRECTORY);
-    }
-    String path = OriginDirectory.join(directory, name);
-    if (stat.type() != FileStat.SYMLINK) {
-      leftOut(path, "it is a device, FIFO or socket");
-      return null;
-    }
-    String target = LinkTargets.within(origin.absolute(""), directory, found.target());
-    if (target == null && cache.getKeepsLinks()) {
-      target = LinkTargets.asAtOrigin(origin.absolute(""), directory, found.target());
-    }
-    if (target == null || target.length() > MOST_PATH_BYTES) {
-      leftOut(
-          path, "the link may lead out of the origin ('cache add --keep-links' keeps such links)");
-      return null;
-    }
-    return found.entry(name, FileType.SYMLINK).setTarget(CacheTree.bytes(target));
-  }
-
-  private static boolean differs(Attributes cached, Found found) {
-    FileStat stat = found.stat();
-    Version version = Version.of(cached);
-    boolean same =
-        switch (cached.type()) {
-          case FILE -> version.isOf(stat);
-          case DIRECTORY -> stat.isDirectory() && version.hasTimesOf(Version.of(stat));
-          default -> stat.type() == FileStat.SYMLINK && version.hasTimesOf(Version.of(stat));
-        };
-    return !same || !Rights.of(cached).admitsSameAs(found.rights());
+  private void commit(Batch batch) throws IOException {
+    changes
+        .commit(batch)
+        .forEach(
+            (name, inode) -> {
+              String child = OriginDirectory.join(batch.path(), name);
+              later(child, () -> importDirectory(inode, child));
+            });
   }
 
   /**
@@ -359,7 +227,7 @@ final class TreeImport {
     origin.load(path);
     Map<String, Found> found = new HashMap<>();
     try {
-      found.putAll(find(parent, List.of(name), Map.of(name, old)));
+      found.putAll(scan.examine(parent, List.of(name), any -> true).shown());
     } catch (IOException e) {
       if (!OriginDirectory.isGone(e)) {
         throw e;
@@ -367,7 +235,7 @@ final class TreeImport {
     }
     found.values().removeIf(one -> one.stat().isDirectory()); // only a whole import fills it
     InodeId directory = tree.lookup(parent).inode();
-    importNames(new Batch(directory, parent, List.of(name), found, Map.of(name, old), true));
+    commit(new Batch(directory, parent, List.of(name), found, Map.of(name, old), true));
   }
 
   private void finish() {
@@ -394,10 +262,6 @@ final class TreeImport {
     } else if (!cache.hasRefreshed()) {
       tree.update(next.build());
     }
-  }
-
-  private void leftOut(String path, String why) {
-    progress.leftOut(origin.shown(path), why);
   }
 
   private void failed(String path, String why) {

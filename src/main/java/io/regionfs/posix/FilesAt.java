@@ -342,6 +342,12 @@ public final class FilesAt {
         == 0;
   }
 
+  /** The same for a name. Returns 0, or the number of the error. */
+  public static int access(int directory, String name, int bits) throws SystemCallException {
+    int flags = AT_EACCESS | AT_SYMLINK_NOFOLLOW;
+    return CALLS.syscall(FACCESSAT2, directory, bytes(name), bits, flags) == 0 ? 0 : LibC.errno();
+  }
+
   /** Fills a buffer and returns how much there is. */
   private interface Question {
     long ask(byte[] buffer, long bytes);

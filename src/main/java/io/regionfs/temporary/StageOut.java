@@ -170,7 +170,11 @@ public final class StageOut {
 
   private void copy(AgentCall.Tree tree) throws InterruptedException {
     for (String cache : tree.caches()) {
-      agents.reporter().say(cache + " is a cache, and is left out: its origin has the files");
+      String rest =
+          tree.writableCaches().contains(cache)
+              ? ", also the files that programs have made in it"
+              : ": its origin has the files";
+      agents.reporter().say(cache + " is a cache, and is left out" + rest);
     }
     say(tree.remarks());
     List<AgentCall.Item> files = select(Journals.join(tree.files()), tree, false);

@@ -44,8 +44,8 @@ class BucketListingTest {
         .forEach(key -> server.objects.put(key, new byte[0]));
     BucketListing listing = load(1 << 20);
 
-    assertThat(listing.list("")).containsExactlyInAnyOrder("a", "a.txt", "empty", "line\n");
-    assertThat(listing.list("a")).containsExactly("b");
+    assertThat(listing.list("").names()).containsExactlyInAnyOrder("a", "a.txt", "empty", "line\n");
+    assertThat(listing.list("a").names()).containsExactly("b");
     assertThat(progress.state().getRemarksList())
         .map(remark -> remark.replaceAll("s3://data/| is left out: .*", ""))
         .containsExactlyInAnyOrderElementsOf(odd);
@@ -55,7 +55,7 @@ class BucketListingTest {
   void aThousandKeysTakeOneRequestAndTooManyAreOnlyCounted() throws IOException {
     IntStream.range(0, 2500).forEach(i -> server.objects.put(i % 100 + "/" + i, new byte[1]));
     assertThatThrownBy(() -> load(1 << 20)).hasMessageContainingAll("2,500 objects", "-Xmx3m");
-    assertThat(load(3 << 20).list("99")).hasSize(25);
+    assertThat(load(3 << 20).list("99").names()).hasSize(25);
     assertThat(server.pages).hasValue(2 * 3);
   }
 }

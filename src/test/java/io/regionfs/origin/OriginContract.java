@@ -57,8 +57,11 @@ abstract class OriginContract {
     OriginTree tree = origin.tree(cache);
     tree.load(new ImportProgress(), bytes -> {});
 
-    assertThat(tree.list("tree")).containsExactlyInAnyOrder("file", "below");
-    assertThat(tree.list("tree/below")).containsExactly("empty");
+    try (OriginTree.Listing top = tree.list("tree");
+        OriginTree.Listing below = tree.list("tree/below")) {
+      assertThat(top.names()).containsExactlyInAnyOrder("file", "below");
+      assertThat(below.names()).containsExactly("empty");
+    }
     assertThat(tree.find("tree", List.of("file", "below", "none"), any -> true))
         .hasSize(2)
         .hasEntrySatisfying("file", file -> assertThat(file.stat().size()).isEqualTo(4))

@@ -169,6 +169,40 @@ class RealOriginsIT {
     assertThat(sh("head -c 3 mnt/cache/huge")).isEqualTo("new");
   }
 
+  /** The threads and the order are those that Lustre's stat-ahead needs. */
+  @Test
+  void theThreadThatHasListedADirectoryAsksOnceForEachFileInThatOrder() throws Exception {
+    assumeThat(Path.of("/usr/bin/strace")).as("strace").exists();
+    sh("mkdir served/d; touch -d yesterday $(seq -f served/d/sample%g 150)");
+    var unused = mountRclone("--allow-other");
+    mounts.mount(mnt).succeeded();
+    Path log = mounts.directory.resolve("calls");
+    long node = mounts.node(mnt).pid();
+    Process strace =
+        mounts.shell.start("strace", "-qfy", "-e", "%file,getdents64,close", "-o", log, "-p", node);
+    try {
+      await(
+          "all threads are traced",
+          () -> !sh("cat /proc/" + node + "/task/*/status || :").contains("TracerPid:\t0\n"));
+      mounts.regionfs("cache", "add", "--share", origin, mnt.resolve("cache")).succeeded();
+    } finally {
+      strace.destroy();
+      strace.waitFor();
+    }
+
+    List<String> calls = Files.readAllLines(log);
+    List<String> ofFiles = calls.stream().filter(call -> call.contains("sample")).toList();
+    assertThat(ofFiles.stream().map(call -> call.replaceAll(".* statx.*\"(sample\\d+)\".*", "$1")))
+        .containsExactly(origin.resolve("d").toFile().list());
+    String listing =
+        calls.stream().filter(call -> call.matches(".*getdents64.*/d>.*")).toList().get(0);
+    String thread = listing.split(" ", -1)[0];
+    assertThat(ofFiles).allMatch(call -> call.startsWith(thread + " "));
+    String closing = "close" + listing.substring(listing.indexOf('('), listing.indexOf('>'));
+    assertThat(calls.subList(calls.indexOf(listing), calls.indexOf(ofFiles.get(149))))
+        .noneMatch(call -> call.contains(closing));
+  }
+
   @Test
   void aPrivateRcloneMountStaysPrivateAndItsHangEndsWithTheTimeout() throws Exception {
     sh("for i in $(seq 12); do echo $i >served/$i; done");

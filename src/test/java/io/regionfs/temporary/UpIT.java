@@ -66,7 +66,10 @@ class UpIT {
       assertThat(hosts.on("login", down + "--hosts 10.79.0.101").err())
           .contains("RegionFS is mounted there, but not by 'up' with this host name");
       hosts
-          .on("gpu04", ODD + "mkdir origin; touch origin/f; regionfs cache add origin \"$m/cache\"")
+          .on(
+              "gpu04",
+              ODD
+                  + "mkdir origin; mkdir -m 0 origin/closed; touch origin/f; regionfs cache add --writable origin \"$m/cache\"")
           .succeeded();
       Shell.Result refused =
           hosts.on("login", "mkdir -p bad/large/in-the-way\n" + down + "--stage-out bad");
@@ -80,7 +83,10 @@ class UpIT {
           .contains("gpu04: its programs can still write", "stays up with its files");
 
       assertThat(hosts.on("login", down + "--stage-out out").succeeded().err())
-          .contains("copied 28 files", "on 4 hosts", "cache is a cache, and is left out");
+          .contains(
+              "copied 28 files",
+              "on 4 hosts",
+              "cache is a cache, and is left out, also the files that programs");
       assertThat(hosts.traces()).isEmpty();
       String list = "find . -mindepth 1 ! -name 1 -printf '%p %y %m %n %T@\\n' | sort";
       assertThat(hosts.on("login", "cd out; " + list).out())

@@ -3,8 +3,6 @@ package io.regionfs.cli.cache;
 import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.Program;
-import io.regionfs.bucket.AccessKeys;
 import io.regionfs.bucket.BucketAddress;
 import io.regionfs.cli.lookup.MountQuestion;
 import io.regionfs.cli.lookup.MountedPath;
@@ -15,19 +13,17 @@ import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.model.UserInput;
-import io.regionfs.posix.TerminalText;
 import io.regionfs.posix.Users;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
-import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -76,8 +72,8 @@ public final class CacheCommand implements Runnable {
       description = {
         "Show the tree of a directory or bucket, read-only, on all hosts.",
         "%nNo file is loaded yet. The origin is read with your permissions, by every host that has it"
-            + " mounted at the same path. Devices, FIFOs and sockets are left out, and by default"
-            + " links that lead out of it.",
+            + " mounted at the same path. Devices, FIFOs and sockets are left out. In a mount that"
+            + " admits other users, so are links that lead out of the origin.",
         "%nA bucket is read with your AWS credentials, which only this host needs. Only you can read"
             + " its cache, unless you give --share.%n"
       },
@@ -102,8 +98,16 @@ public final class CacheCommand implements Runnable {
               names = "--keep-links",
               description =
                   "Keep symbolic links that lead out of the origin, such as the python of a venv. A program"
-                      + " follows them on its own host, with its own permissions.")
+                      + " follows them on its own host, with its own permissions. This is the"
+                      + " default in a mount that admits only you.")
           boolean keepLinks,
+      @Option(
+              names = "--writable",
+              description =
+                  "Let programs make files beside those of the origin, such as indexes. The new"
+                      + " files never reach the origin.")
+          boolean writable,
+      @Mixin ExcludeOption exclude,
       @Mixin BucketOptions bucket,
       @Mixin JsonOption json,
       @Parameters(
@@ -113,6 +117,8 @@ public final class CacheCommand implements Runnable {
       @Parameters(paramLabel = "DIR", description = "A new or empty directory in a mount.")
           Path directory)
       throws IOException {
+    List<String> excluded = exclude.patterns(subcommand("add"));
+    CacheAdd add = new CacheAdd(commandLine(), directory, share, excluded, writable, json);
     if (BucketAddress.isOne(origin)) {
       if (keepLinks) {
         throw wrongAdd("a bucket has no links: leave out --keep-links");
@@ -121,7 +127,7 @@ public final class CacheCommand implements Runnable {
         throw wrongAdd(
             "a bucket is read with the keys of whoever adds it: run this as that user, without --user");
       }
-      return addBucket(parsed(origin, BucketAddress::parse), bucket, share, json, directory);
+      return add.ofBucket(parsed(origin, BucketAddress::parse), bucket);
     }
     if (!bucket.arguments().isEmpty() || origin.matches("\\w+://.*")) {
       throw wrongAdd(
@@ -131,55 +137,7 @@ public final class CacheCommand implements Runnable {
     if (!Files.isDirectory(real)) {
       throw new CommandException(origin + " is not a directory");
     }
-    boolean existed = Files.exists(directory);
-    Long originInode = (Long) Files.getAttribute(real, "unix:ino");
-    Long uid = user == null ? null : numberOf(user);
-    MountedPath top =
-        begin(
-            directory,
-            inode ->
-                new CacheMessages.Add(
-                    inode,
-                    real.toString(),
-                    uid,
-                    share ? true : null,
-                    null,
-                    keepLinks ? true : null,
-                    originInode));
-    CacheRefresh refresh = new CacheRefresh(commandLine(), top);
-    CacheMessages.Import done = refresh.await();
-    if (keepLinks
-        && done.remarks().stream().anyMatch(remark -> remark.endsWith("lead out of the origin"))) {
-      commandLine()
-          .getErr()
-          .println("a node of 0.7.0 has ignored --keep-links: upgrade it, and add the cache again");
-    }
-    Path whole =
-        keepLinks || done.leftOut() == 0 || done.failed() > 0
-            ? real
-            : LinkedFiles.directoryWithTargets(real);
-    if (!whole.equals(real)) {
-      String cure =
-          TerminalText.escape(
-              "symbolic links lead to files outside of "
-                  + origin
-                  + ": keep them as links with --keep-links, or "
-                  + (whole.getNameCount() < 2
-                      ? "copy them with 'cp -rL'"
-                      : "to find them in %s, add the directory above instead: %s"
-                          .formatted(
-                              directory.resolve(whole.relativize(real)),
-                              Program.command("cache", "add", whole, directory))));
-      if (done.files() == 0) {
-        end(top, directory);
-        if (!existed) {
-          Files.delete(directory);
-        }
-        throw new CommandException(directory + " was not added: " + cure);
-      }
-      commandLine().getErr().println(cure);
-    }
-    return refresh.report(done, json, false);
+    return add.ofDirectory(real, user == null ? null : numberOf(user), keepLinks);
   }
 
   private <T> T parsed(String origin, Function<String, T> parser) {
@@ -191,67 +149,11 @@ public final class CacheCommand implements Runnable {
   }
 
   private ParameterException wrongAdd(String why) {
-    return new ParameterException(commandLine().getSubcommands().get("add"), why);
+    return new ParameterException(subcommand("add"), why);
   }
 
-  /** Leaves no cache if nothing can be imported. */
-  private int addBucket(
-      BucketAddress address, BucketOptions options, boolean share, JsonOption json, Path directory)
-      throws IOException {
-    BucketOptions.Access access = options.resolve();
-    AccessKeys keys = access.keys().current();
-    var bucket = new CacheMessages.BucketAccess(access.endpoint(), keys, access.anyRegion());
-    boolean existed = Files.exists(directory);
-    MountedPath top =
-        begin(
-            directory,
-            inode ->
-                new CacheMessages.Add(
-                    inode, address.toString(), null, share ? true : null, bucket));
-    if (!keys.equals(AccessKeys.NONE)) {
-      new CacheLogin(options.profile(), !keys.signs()).begin(top, keys);
-    }
-    CacheRefresh refresh = new CacheRefresh(commandLine(), top);
-    CacheMessages.Import done = refresh.await();
-    if (done.failed() == 0 && done.listed() == null) {
-      commandLine()
-          .getErr()
-          .println(
-              "no key begins with "
-                  + address
-                  + "/: check the prefix, which has to name a directory");
-    }
-    if (done.failed() == 0 || done.added() > 0) {
-      return refresh.report(done, json, false);
-    }
-    end(top, directory);
-    if (!existed) {
-      Files.delete(directory);
-    }
-    throw new CommandException(
-        directory + " was not added: " + done.remarks().get(done.remarks().size() - 1));
-  }
-
-  /** Makes a cache without files. */
-  private static MountedPath begin(Path directory, LongFunction<CacheMessages.Add> request)
-      throws IOException {
-    boolean made = !Files.exists(directory);
-    if (made) {
-      var unused = MountedPath.ofDirectory(directory.toAbsolutePath().getParent());
-      // The mode of the directory limits that of the cache, which the umask is not meant to do.
-      Files.setPosixFilePermissions(
-          Files.createDirectory(directory), PosixFilePermissions.fromString("rwxr-xr-x"));
-    }
-    MountedPath top = MountedPath.ofDirectory(directory);
-    try {
-      var unused = top.node().control().ask(ControlCommand.CACHE_ADD, request.apply(top.inode()));
-    } catch (CommandException e) {
-      if (made) {
-        Files.delete(directory);
-      }
-      throw new CommandException(directory + " was not added: " + e.getMessage(), e);
-    }
-    return top;
+  private CommandLine subcommand(String name) {
+    return Objects.requireNonNull(commandLine().getSubcommands().get(name));
   }
 
   private static long numberOf(String user) {
@@ -273,10 +175,14 @@ public final class CacheCommand implements Runnable {
       },
       footer = {"%nExample:", "  regionfs cache refresh /mnt/regions/datasets"})
   int refresh(
+      @Mixin ExcludeOption exclude,
       @Mixin JsonOption json,
       @Parameters(paramLabel = "DIR", description = "The directory that 'cache add' was given.")
           Path directory) {
-    return new CacheRefresh(commandLine(), MountedPath.ofDirectory(directory)).run(json, true);
+    List<String> excluded = exclude.patterns(subcommand("refresh"));
+    CacheDirectory cache = CacheDirectory.of(directory);
+    cache.addOptions(excluded, false);
+    return new CacheRefresh(commandLine(), cache.top()).run(json, true);
   }
 
   @Command(
@@ -302,6 +208,10 @@ public final class CacheCommand implements Runnable {
       long opens = cache.hits() + cache.misses();
       out.println(cache.directory());
       out.println("  origin     " + cache.origin());
+      cache.excluded().forEach(glob -> out.println("  excluded   " + glob));
+      if (cache.writable()) {
+        out.println("  writable   programs may make files here");
+      }
       out.println(
           "  files      " + Counts.format(cache.files()) + " with " + Sizes.format(cache.bytes()));
       out.println("  in memory  " + Sizes.format(cache.cachedBytes()));
@@ -370,7 +280,8 @@ public final class CacheCommand implements Runnable {
       sortOptions = false,
       description = {
         "Remove a cache with its directory, and free its memory.",
-        "%nThe origin stays as it is, and need not be reachable.%n"
+        "%nThe origin stays as it is, and need not be reachable. Files that programs have made"
+            + " in a writable cache stay too, with their directories.%n"
       },
       footer = {"%nExample:", "  regionfs cache remove /mnt/regions/datasets"})
   int remove(
@@ -378,25 +289,17 @@ public final class CacheCommand implements Runnable {
       @Parameters(paramLabel = "DIR", description = "The directory that 'cache add' was given.")
           Path directory)
       throws IOException {
-    MountedPath top = MountedPath.ofDirectory(directory);
-    end(top, directory);
-    Files.delete(top.path());
-    json.print(
-        Map.of("removed", top.path().toString()), out -> out.println(top.path() + " is removed"));
-    return ExitCodes.DONE;
-  }
-
-  /** Leaves an ordinary, empty directory. */
-  private void end(MountedPath top, Path directory) {
-    CacheMessages.Remove remove = new CacheMessages.Remove(top.inode());
-    PrintWriter err = commandLine().getErr();
-    for (int round = 0;
-        !top.node().control().ask(ControlCommand.CACHE_REMOVE, remove).finished();
-        round++) {
-      if (round % 5 == 0) {
-        err.println("still removing the files of " + directory);
-        err.flush();
-      }
+    CacheDirectory cache = CacheDirectory.of(directory);
+    String path = cache.top().path().toString();
+    if (cache.remove(commandLine().getErr())) {
+      json.print(Map.of("removed", path), out -> out.println(path + " is removed"));
+    } else {
+      json.print(
+          Map.of("removed", path, "keptNewFiles", true),
+          out ->
+              out.println(
+                  path + " is an ordinary directory now, with the files that programs have made"));
     }
+    return ExitCodes.DONE;
   }
 }

@@ -9,7 +9,6 @@ import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
-import io.regionfs.posix.MountTable;
 import java.io.PrintWriter;
 import java.time.Duration;
 import picocli.CommandLine;
@@ -35,7 +34,7 @@ record CacheRefresh(CommandLine program, MountedPath top) {
     if (untold > 0) {
       err.println("and " + Counts.format(untold) + " more");
     }
-    if (done.restricted() != null && !changes && admitsOtherUsers()) {
+    if (done.restricted() != null && !changes && CacheDirectory.admitsOtherUsers(top.path())) {
       err.println(
           "some users cannot reach "
               + done.restricted()
@@ -60,13 +59,6 @@ record CacheRefresh(CommandLine program, MountedPath top) {
               + " was not imported: fix the cause above, then run 'regionfs cache refresh'");
     }
     return ExitCodes.DONE;
-  }
-
-  private boolean admitsOtherUsers() {
-    return MountTable.now()
-        .above(top.path())
-        .filter(one -> one.hasOption("allow_other"))
-        .isPresent();
   }
 
   private static String found(CacheMessages.Import state) {

@@ -7,14 +7,11 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.TerminalText;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
-import java.util.Iterator;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * The symbolic links that a command meets. A model of the Hugging Face hub is a directory of
@@ -22,9 +19,6 @@ import java.util.stream.Stream;
  * user's rights.
  */
 final class LinkedFiles {
-  /** So many entries of an origin are searched for links. */
-  private static final int MOST_EXAMINED = 10_000;
-
   private final MountTable mounts = MountTable.now();
   private boolean anySealed;
   private String complaint = "";
@@ -86,23 +80,6 @@ final class LinkedFiles {
       throw new CommandException(
           TerminalText.escape("there are only symbolic links, and " + complaint));
     }
-  }
-
-  /** The lowest directory that has the origin and the files to which its links lead. */
-  static Path directoryWithTargets(Path origin) {
-    Path top = origin;
-    try (Stream<Path> entries = Files.walk(origin)) {
-      Iterator<Path> links = entries.limit(MOST_EXAMINED).filter(Files::isSymbolicLink).iterator();
-      while (links.hasNext()) {
-        Path target = fileOf(links.next()).orElse(top);
-        while (!target.startsWith(top)) {
-          top = Objects.requireNonNull(top.getParent());
-        }
-      }
-    } catch (IOException | UncheckedIOException e) {
-      return top; // the import has named what cannot be read
-    }
-    return top;
   }
 
   private static Optional<Path> fileOf(Path link) {

@@ -13,9 +13,11 @@ import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.meta.Metadata;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.model.UserInput;
+import io.regionfs.posix.MountTable;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.TerminalText;
 import java.io.PrintWriter;
@@ -165,11 +167,15 @@ final class ReplicaArguments {
       } else if (Stream.iterate(path.path(), Objects::nonNull, Path::getParent)
           .noneMatch(walked::contains)) {
         walked.add(path.path());
+        boolean hasNewFiles =
+            MountedPath.cacheAbove(path.path(), MountTable.now())
+                .filter(CacheDirectory::isWritable)
+                .isPresent();
         path.tree()
             .forEachInode(
                 found -> {
                   FileMessages.Entry entry = found.entry();
-                  if (entry.isFile()) {
+                  if (entry.isFile() && !(hasNewFiles && isUnsealed(entry, found.shownPath()))) {
                     String inMount = checked ? top + found.path().substring(prefix) : "";
                     add.accept(
                         new ReplicaRun.File(
@@ -189,6 +195,11 @@ final class ReplicaArguments {
       }
     }
     return List.copyOf(files.values());
+  }
+
+  /** The files of an origin have no home, and no attribute of a seal. */
+  private static boolean isUnsealed(FileMessages.Entry file, String path) {
+    return file.home() != 0 && !"1".equals(MountedPath.attribute(Path.of(path), Metadata.SEALED));
   }
 
   private static ReplicaRun.File file(MountedPath file, boolean checked) {

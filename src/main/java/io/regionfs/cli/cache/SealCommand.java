@@ -134,25 +134,31 @@ public final class SealCommand implements Callable<Integer> {
 
   private boolean isInCache(Path path, MountTable mounts) {
     Optional<Path> cache = MountedPath.cacheAbove(path, mounts);
-    cache.ifPresent(caches::add);
-    return cache.isPresent();
+    return cache.isPresent() && passesOver(cache.get());
   }
 
   /**
-   * Whether the directory is the top of a cache, which is then noted. The files there are sealed
-   * already.
+   * Whether the directory is the top of a cache, which is then noted, and has only the origin's
+   * files. Those are sealed already.
    */
   private boolean passesOver(Path directory) {
     boolean is = MountedPath.attribute(directory, Metadata.CACHE) != null;
     if (is) {
       caches.add(directory);
     }
-    return is;
+    return is && !CacheDirectory.isWritable(directory);
+  }
+
+  private boolean isOfOrigin(Path path) {
+    return !caches.isEmpty() && MountedPath.attribute(path, Metadata.ORIGIN) != null;
   }
 
   private void print(PrintWriter out) {
     caches.forEach(
-        top -> out.println(TerminalText.escape(top + " is a cache: its files are sealed already")));
+        top ->
+            out.println(
+                TerminalText.escape(
+                    top + " is a cache: the files of its origin are sealed already")));
     out.println(Counts.files(sealed) + " sealed");
     if (pending > 0) {
       out.println(Counts.files(pending) + " still being written, and sealed at the last close");
@@ -211,6 +217,9 @@ public final class SealCommand implements Callable<Integer> {
     }
 
     private void seal(Path path, boolean isDirectory) {
+      if (isOfOrigin(path)) {
+        return;
+      }
       UserDefinedFileAttributeView view =
           Files.getFileAttributeView(
               path, UserDefinedFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);

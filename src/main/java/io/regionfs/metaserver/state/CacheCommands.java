@@ -1,16 +1,14 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.Parser;
 import io.regionfs.meta.Description;
-import io.regionfs.meta.Description.Trait;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Revision;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheList;
+import io.regionfs.proto.CacheOptions;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.Create;
@@ -26,16 +24,21 @@ import org.jspecify.annotations.Nullable;
 /**
  * Keeps the trees of caches. Their inodes are ordinary ones with the hidden attribute {@link
  * Metadata#ORIGIN}. Only {@link ChangeCache} changes them. A file has no home, and never changes:
- * another version at the origin becomes another inode.
+ * another version at the origin becomes another inode. {@link ChangeCache} never replaces or
+ * removes what programs have made in a writable cache.
  */
 final class CacheCommands {
   static final ByteString CACHE = ByteString.copyFromUtf8(Metadata.CACHE);
-  private static final ByteString ORIGIN = ByteString.copyFromUtf8(Metadata.ORIGIN);
+  private static final ByteString ORIGIN = CachedInodes.ORIGIN;
   private static final ByteString SLASH = ByteString.copyFromUtf8("/");
   private static final int READ_AND_EXECUTE = 0555;
   private static final int PERMISSIONS = 0777;
   private static final int OWNER_WRITES = 0200;
+  private static final int OWNER_BITS = 0700;
   private static final int MOST_LISTED = 10;
+
+  /** The options of so many listed caches fit into a reply. */
+  private static final int MOST_OPTION_BYTES = 2000;
 
   private final Inodes inodes;
   private final Nodes nodes;
@@ -52,17 +55,10 @@ final class CacheCommands {
 
   /** EROFS if the command would change a cache. Its top directory can be renamed. */
   void checkWritable(Operation operation) {
-    if (!inodes.caches().isEmpty() && changesCache(Description.of(operation))) {
+    if (!inodes.caches().isEmpty() && CachedInodes.forbid(inodes, Description.of(operation))) {
       throw new RefusedException(
           Errno.EROFS, "this is a cache: change its origin, then run 'regionfs cache refresh'");
     }
-  }
-
-  /** To create an existing name is EEXIST, as on a read-only mount. */
-  private boolean changesCache(Description command) {
-    return command.is(Trait.WRITES)
-        && command.inodes().stream().anyMatch(id -> isCached(inodes.find(id)))
-        && !(command.makesInode() && inodes.entry(command.names().get(0)) != null);
   }
 
   Reply change(ChangeCache change, LongSupplier newInode, Stamp now) {
@@ -70,18 +66,23 @@ final class CacheCommands {
     if (change.getBegin()) {
       begin(directory);
     }
-    OriginRecord place = placeOf(directory);
-    if ((change.hasRecord() || change.getEnd()) && place.getCache() != directory.id) {
+    OriginRecord place = CachedInodes.placeOf(directory);
+    boolean ofTop = change.hasRecord() || change.hasOptions() || change.getEnd();
+    if (ofTop && place.getCache() != directory.id) {
       throw new RefusedException(Errno.EINVAL, "it is not the top directory of its cache");
     }
     if (!change.getBegin() && adds(change) && recordOf(place.getCache()).getRemoving()) {
       throw new RefusedException(Errno.EBUSY, "the cache is being removed");
     }
     if (change.hasRecord()) {
-      inodes.setXattrs(
-          directory,
-          xattrs(place).with(CACHE, change.getRecord().toByteString(), 0, Xattrs.MAX_TOTAL_BYTES));
-      directory.changed(now); // so hosts look for replicas of files that are gone
+      CacheRecord.Builder next = change.getRecord().toBuilder().clearOptions();
+      if (!change.getBegin() && recordOf(directory.id).hasOptions()) {
+        next.setOptions(recordOf(directory.id).getOptions()); // the sender's may be outdated
+      }
+      setRecord(directory, next.build(), now);
+    }
+    if (change.hasOptions()) {
+      addOptions(directory, change.getOptions(), now);
     }
     DirectoryPage.Builder directories = DirectoryPage.newBuilder();
     for (CacheEntry entry : change.getEntriesList()) {
@@ -92,9 +93,35 @@ final class CacheCommands {
       }
     }
     if (change.getEnd()) {
-      end(directory, now);
+      end(directory, OWNER_WRITES, now);
     }
     return Reply.newBuilder().setPage(directories).build();
+  }
+
+  private void setRecord(Directory top, CacheRecord record, Stamp now) {
+    Xattrs place = xattrs(CachedInodes.placeOf(top));
+    inodes.setXattrs(top, place.with(CACHE, record.toByteString(), 0, Xattrs.MAX_TOTAL_BYTES));
+    top.changed(now); // so hosts look for replicas of files that are gone
+  }
+
+  private void addOptions(Directory top, CacheOptions more, Stamp now) {
+    Nodes.Member old = nodes.livingWithout(CachedInodes::respectsOptions);
+    if (old != null) {
+      throw new RefusedException(
+          Errno.EOPNOTSUPP,
+          "host %s would ignore --exclude and --writable in a refresh: upgrade RegionFS on it"
+              .formatted(old.identity().getName()));
+    }
+    CacheRecord.Builder record = recordOf(top.id).toBuilder();
+    CacheOptions.Builder all = record.getOptionsBuilder().mergeFrom(more);
+    List<String> patterns = all.getExcludedList().stream().distinct().toList();
+    if (all.clearExcluded().addAllExcluded(patterns).build().getSerializedSize()
+        > MOST_OPTION_BYTES) {
+      throw new RefusedException(
+          Errno.E2BIG,
+          "the patterns of --exclude exceed " + MOST_OPTION_BYTES + " bytes: use wildcards");
+    }
+    setRecord(top, record.build(), now);
   }
 
   private static boolean adds(ChangeCache change) {
@@ -115,29 +142,35 @@ final class CacheCommands {
     if (directory.parent == directory.id) {
       throw new RefusedException(Errno.EINVAL, "it is the root: name a directory below it");
     }
-    checkEmpty(directory);
+    if (!directory.isEmpty()) {
+      throw new RefusedException(Errno.ENOTEMPTY, "the directory is not empty");
+    }
     inodes.setXattrs(directory, xattrs(OriginRecord.newBuilder().setCache(directory.id).build()));
   }
 
-  private void end(Directory directory, Stamp now) {
-    checkEmpty(directory);
+  /** Makes an ordinary directory, in which the files of programs stay. */
+  private void end(Directory directory, int gainedBits, Stamp now) {
+    checkNoImported(directory);
     inodes.setXattrs(directory, Xattrs.NONE);
-    directory.setMode(directory.mode() | OWNER_WRITES);
+    directory.setMode(directory.mode() | gainedBits);
     directory.changed(now);
   }
 
-  private static void checkEmpty(Directory directory) {
-    if (!directory.isEmpty()) {
+  private void checkNoImported(Directory directory) {
+    if (!CachedInodes.hasNoImported(inodes, directory)) {
       throw new RefusedException(Errno.ENOTEMPTY, "the directory is not empty");
     }
   }
 
-  /** Returns the inode that has the name afterwards. */
+  /** Returns the imported inode that has the name afterwards. */
   private @Nullable Inode apply(
       Directory parent, OriginRecord place, CacheEntry wanted, LongSupplier newInode, Stamp now) {
     Inodes.checkName(wanted.getName());
     Entry entry = parent.find(wanted.getName());
     Inode present = entry == null ? null : inodes.of(entry);
+    if (present != null && !CachedInodes.isImported(present)) {
+      return null;
+    }
     if ((present == null ? 0 : present.id) != wanted.getReplaces()) {
       return present; // another import came first
     }
@@ -146,7 +179,13 @@ final class CacheCommands {
         follow(directory, wanted, now);
         return directory;
       }
-      checkEmpty(directory);
+      checkNoImported(directory);
+      if (!directory.isEmpty()) {
+        if (recordOf(place.getCache()).getRemoving()) {
+          end(directory, OWNER_BITS, now);
+        }
+        return null;
+      }
     }
     boolean stays = wanted.getType() != FileType.FILE_TYPE_UNSPECIFIED;
     if (stays && present == null) {
@@ -211,7 +250,8 @@ final class CacheCommands {
       OriginRecord parent, CacheEntry wanted, @Nullable Inode replaced, Stamp now) {
     ByteString path =
         parent.getPath().isEmpty() ? parent.getPath() : parent.getPath().concat(SLASH);
-    OriginRecord.Builder place = parent.toBuilder().setPath(path.concat(wanted.getName()));
+    OriginRecord.Builder place =
+        parent.toBuilder().setPath(path.concat(wanted.getName())).setClosed(wanted.getClosed());
     if (now.revision() >= Revision.CACHES_KEEP_IDENTITY
         && wanted.getType() == FileType.FILE_TYPE_FILE
         && replaced != null
@@ -224,7 +264,7 @@ final class CacheCommands {
 
   /** As in {@link OriginRecord}, for a file of a cache. */
   static long firstVersionOf(Inode file) {
-    return parse(file, ORIGIN, OriginRecord.parser()).getFirstVersion();
+    return CachedInodes.placeOf(file).getFirstVersion();
   }
 
   private void follow(Directory directory, CacheEntry wanted, Stamp now) {
@@ -236,6 +276,10 @@ final class CacheCommands {
     directory.gid = wanted.getGid();
     directory.setMode(modeOf(wanted, now));
     directory.followOrigin(wanted);
+    OriginRecord place = CachedInodes.placeOf(directory);
+    if (place.getClosed() != wanted.getClosed() && CachedInodes.isImported(directory)) {
+      inodes.setXattrs(directory, xattrs(place.toBuilder().setClosed(wanted.getClosed()).build()));
+    }
     directory.changed(now);
   }
 
@@ -243,24 +287,8 @@ final class CacheCommands {
     return Xattrs.NONE.with(ORIGIN, place.toByteString(), 0, Xattrs.MAX_TOTAL_BYTES);
   }
 
-  private static OriginRecord placeOf(Directory directory) {
-    return parse(directory, ORIGIN, OriginRecord.parser());
-  }
-
   private CacheRecord recordOf(long top) {
-    return parse(inodes.get(top), CACHE, CacheRecord.parser());
-  }
-
-  private static <T> T parse(Inode inode, ByteString name, Parser<T> parser) {
-    ByteString value = inode.xattrs == null ? null : inode.xattrs.get(name);
-    if (value == null) {
-      throw new RefusedException(Errno.ENODATA, "it is not a cache");
-    }
-    try {
-      return parser.parseFrom(value);
-    } catch (InvalidProtocolBufferException e) {
-      throw new RefusedException(Errno.EINVAL, "its " + name.toStringUtf8() + " is damaged");
-    }
+    return CachedInodes.recordOf(inodes, top);
   }
 
   /** The next few caches whose top directory has a larger number. */

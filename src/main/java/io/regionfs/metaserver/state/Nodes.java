@@ -110,6 +110,11 @@ public final class Nodes {
       throw new RefusedException(
           Errno.EOPNOTSUPP, "this host does not know caches: upgrade RegionFS on it first");
     }
+    if (!CachedInodes.respectsOptions(identity) && CachedInodes.anyHasOptions(inodes)) {
+      throw new RefusedException(
+          Errno.EOPNOTSUPP,
+          "this host would ignore --exclude and --writable of a cache: upgrade RegionFS on it first");
+    }
     Member known = byKey.get(identity.getKey());
     if (known != null) {
       checkSuccession(known, identity);

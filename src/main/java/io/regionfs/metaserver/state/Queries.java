@@ -73,6 +73,7 @@ final class Queries {
     Entry entry = directory.find(lookup.getName());
     if (entry == null) {
       Inodes.checkName(lookup.getName());
+      CachedInodes.checkNamesAreKnown(directory);
       return FixedReplies.NO_SUCH_NAME;
     }
     Inode found = inodes.find(entry.inode);
@@ -98,6 +99,9 @@ final class Queries {
     if (!(inodes.get(list.getDirectory()) instanceof Directory directory)) {
       throw new RefusedException(
           Errno.ENOTDIR, "inode " + list.getDirectory() + " is no directory");
+    }
+    if (list.getDetails()) { // a node would cache the page, and take other names for absent
+      CachedInodes.checkNamesAreKnown(directory);
     }
     DirectoryPage.Builder unchanged = list.hasKnown() ? ifUnchanged(directory, list) : null;
     if (unchanged != null) {
@@ -140,6 +144,7 @@ final class Queries {
   NewNames.Builder newNames(Query query) {
     NewNames.Builder names = NewNames.newBuilder();
     if (inodes.find(query.getAttributesOf()) instanceof Directory directory
+        && directory.mode() != 0 // it may be a cache's closed one
         && directory.count() < NameFilters.MOST_NAMES / 2) {
       names.setComplete(
           directory.visitAfter(

@@ -368,6 +368,7 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * All below a directory. Parents come before their subdirectories.
    *
    * @param caches that were left out, for display
+   * @param writableCaches those of them that may have files which their origins lack
    * @param failure why a part of the tree is missing; empty: none is
    * @param links see {@link MountLinks#changes}
    * @param remarks for the user, each about one link
@@ -377,6 +378,7 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
       List<Item> files,
       List<String> directories,
       List<String> caches,
+      List<String> writableCaches,
       String failure,
       Map<String, String> links,
       List<String> remarks,

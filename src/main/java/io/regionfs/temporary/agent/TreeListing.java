@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,6 +27,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** Lists a tree with GNU find. Names are as in {@link TreeCopy}. For one listing. */
 final class TreeListing {
@@ -34,9 +36,11 @@ final class TreeListing {
 
   private final AgentCall.Source source;
   private final AtomicLong progress;
+  private final List<String> pruned;
   private final Map<String, AgentCall.Item> files = new LinkedHashMap<>();
   private final List<String> directories = new ArrayList<>();
   private final List<String> caches = new ArrayList<>();
+  private final List<String> writableCaches = new ArrayList<>();
   private final List<String> vanished = new ArrayList<>();
   private final Queue<Link> symlinks = new ArrayDeque<>();
   private String failure = "";
@@ -48,11 +52,27 @@ final class TreeListing {
   private record Link(String name, String root) {}
 
   TreeListing(AgentCall.Source source, AtomicLong progress) {
+    this(source, progress, List.of());
+  }
+
+  /**
+   * @param pruned directories that are not entered
+   */
+  private TreeListing(AgentCall.Source source, AtomicLong progress, List<String> pruned) {
+    this.pruned = pruned;
     this.source = source;
     this.progress = progress;
   }
 
+  /** A cache is left out, so a directory in it that cannot be listed is no failure. */
   AgentCall.Tree list() throws IOException, InterruptedException {
+    AgentCall.Tree tree = listOnce();
+    return failure.isEmpty() || caches.isEmpty()
+        ? tree
+        : new TreeListing(source, progress, caches).listOnce();
+  }
+
+  private AgentCall.Tree listOnce() throws IOException, InterruptedException {
     Path directory = Path.of(source.directory());
     if (!Files.isDirectory(directory)) {
       throw new CommandException("there is no directory " + directory);
@@ -76,7 +96,14 @@ final class TreeListing {
 
   private AgentCall.Tree tree(Map<String, String> links, List<String> remarks) {
     return new AgentCall.Tree(
-        List.copyOf(files.values()), directories, caches, failure, links, remarks, vanished);
+        List.copyOf(files.values()),
+        directories,
+        caches,
+        writableCaches,
+        failure,
+        links,
+        remarks,
+        vanished);
   }
 
   private void follow(String name, Optional<String> real) throws IOException, InterruptedException {
@@ -104,10 +131,11 @@ final class TreeListing {
    * @param root the directory's name in the tree
    */
   private void find(Path directory, String root) throws IOException, InterruptedException {
-    Process find =
-        TarPipe.start(
-            directory,
+    List<String> command =
+        new ArrayList<>(
             List.of("find", ".", "-mindepth", "1", "-printf", "%y %s %n %D:%i %b %T@:%m %p\\0"));
+    pruned.forEach(path -> command.addAll(List.of(",", "-samefile", path, "-prune")));
+    Process find = TarPipe.start(directory, command);
     Future<String> complaints = TarPipe.complaints(find, this::takeVanished);
     String skipped = "/"; // find prints the contents of a directory right after it
     try (InputStream in = new BufferedInputStream(find.getInputStream())) {
@@ -118,8 +146,11 @@ final class TreeListing {
         if (name.startsWith(skipped)) {
           continue;
         }
-        if (fields[0].equals("d") && source.lastCopy() && isCache(name)) {
+        if (fields[0].equals("d") && source.lastCopy() && attribute(name, Metadata.CACHE) != null) {
           caches.add(shown(name));
+          if (Arrays.equals(attribute(name, Metadata.WRITABLE_CACHE), new byte[] {'1'})) {
+            writableCaches.add(shown(name));
+          }
           skipped = name + "/";
         } else {
           add(name, root, fields);
@@ -182,11 +213,11 @@ final class TreeListing {
     return source.directory() + NativeText.shown(name.substring(1));
   }
 
-  private boolean isCache(String name) {
+  private byte @Nullable [] attribute(String name, String attribute) {
     try {
-      return FilesAt.xattr(top, name, Metadata.CACHE) != null;
+      return FilesAt.xattr(top, name, attribute);
     } catch (SystemCallException e) {
-      return false; // copying it fails, too, and says why
+      return null; // copying it fails, too, and says why
     }
   }
 

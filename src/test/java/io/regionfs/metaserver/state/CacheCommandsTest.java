@@ -9,6 +9,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheList;
+import io.regionfs.proto.CacheOptions;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.ExpireNode;
@@ -72,6 +73,35 @@ class CacheCommandsTest {
     assertThat(begin().getErrno()).isZero();
     assertThat(errno(join("old", false))).isEqualTo(Errno.EOPNOTSUPP);
     assertThat(join("old", true).getErrno()).isZero();
+  }
+
+  private Reply makeWritable() {
+    return change(ChangeCache.newBuilder().setOptions(CacheOptions.newBuilder().setWritable(true)));
+  }
+
+  @Test
+  void noCacheHasOptionsBesideAHostThatWouldIgnoreThem() {
+    int old = join("old", true).getJoined().getNode();
+    begin();
+    assertThat(makeWritable().getDetail()).contains("host old", "upgrade");
+    assertThat(errno(tree.directory(top, "new"))).isEqualTo(Errno.EROFS);
+
+    tree.run(Operation.newBuilder().setExpireNode(ExpireNode.newBuilder().setNode(old)));
+    assertThat(makeWritable().getErrno()).isZero();
+    assertThat(errno(join("old", true))).isEqualTo(Errno.EOPNOTSUPP);
+  }
+
+  @Test
+  void aLateImportChangesNeitherOptionsNorWhatAProgramHasMade() {
+    begin();
+    makeWritable();
+    change(ChangeCache.newBuilder().setRecord(RECORD.toBuilder().setFiles(1)));
+    long made = inode(tree.directory(top, "a"));
+
+    assertThat(put("a", 0).getPage().getEntriesList()).isEmpty();
+    put("a", made);
+
+    assertThat(find(tree.namespace, "a").getInode()).isEqualTo(made);
   }
 
   @Test

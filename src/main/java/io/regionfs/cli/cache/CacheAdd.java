@@ -1,0 +1,129 @@
+package io.regionfs.cli.cache;
+
+import io.regionfs.admin.CacheMessages;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Program;
+import io.regionfs.bucket.AccessKeys;
+import io.regionfs.bucket.BucketAddress;
+import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.cli.options.BucketOptions;
+import io.regionfs.cli.output.JsonOption;
+import io.regionfs.model.Counts;
+import io.regionfs.posix.TerminalText;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+
+/** Makes a cache and imports its origin. Leaves no cache that programs could not use. */
+record CacheAdd(
+    CommandLine program,
+    Path directory,
+    boolean share,
+    List<String> excluded,
+    boolean writable,
+    JsonOption json) {
+
+  /**
+   * @param origin a real path
+   * @param keepLinks whether the user has asked for the links that lead out of the origin
+   */
+  int ofDirectory(Path origin, @Nullable Long user, boolean keepLinks) throws IOException {
+    Long originInode = (Long) Files.getAttribute(origin, "unix:ino");
+    Path inMount = Files.exists(directory) ? directory : directory.toAbsolutePath().getParent();
+    boolean keeps =
+        keepLinks || !CacheDirectory.admitsOtherUsers(MountedPath.ofDirectory(inMount).path());
+    CacheDirectory cache =
+        begin(
+            inode ->
+                new CacheMessages.Add(
+                    inode,
+                    origin.toString(),
+                    user,
+                    share ? true : null,
+                    null,
+                    keeps ? true : null,
+                    originInode));
+    CacheRefresh refresh = new CacheRefresh(program, cache.top());
+    CacheMessages.Import done = refresh.await();
+    if (keeps
+        && done.remarks().stream().anyMatch(remark -> remark.endsWith("lead out of the origin"))) {
+      warn("a node of 0.7.0 has ignored --keep-links: upgrade it, and add the cache again");
+    }
+    String cure = done.commonParent() == null ? "" : ": " + cure(origin, done.commonParent());
+    if (!cure.isEmpty() && !keepLinks && done.files() == 0 && done.failed() == 0) {
+      throw undo(
+          cache,
+          "%s has only symbolic links that lead out of it, which --keep-links would accept%s"
+              .formatted(origin, cure));
+    }
+    if (done.linksOut() != null) {
+      warn(
+          "%s out of %s, and %s%s"
+              .formatted(
+                  Counts.of(done.linksOut(), "symbolic link leads", "symbolic links lead"),
+                  origin,
+                  keeps ? "the targets are not cached" : "the cache lacks the targets",
+                  cure));
+    }
+    return refresh.report(done, json, false);
+  }
+
+  private String cure(Path origin, String commonParent) {
+    Path whole = Path.of(commonParent);
+    if (whole.getNameCount() < 2) {
+      return "to have the targets in memory, copy them with 'cp -rL'";
+    }
+    return "to cache the targets, and find the links in %s, add the directory above instead: %s"
+        .formatted(
+            directory.resolve(whole.relativize(origin)),
+            Program.command("cache", "add", whole, directory));
+  }
+
+  int ofBucket(BucketAddress address, BucketOptions options) throws IOException {
+    BucketOptions.Access access = options.resolve();
+    AccessKeys keys = access.keys().current();
+    var bucket = new CacheMessages.BucketAccess(access.endpoint(), keys, access.anyRegion());
+    CacheDirectory cache =
+        begin(
+            inode ->
+                new CacheMessages.Add(
+                    inode, address.toString(), null, share ? true : null, bucket));
+    if (!keys.equals(AccessKeys.NONE)) {
+      new CacheLogin(options.profile(), !keys.signs()).begin(cache.top(), keys);
+    }
+    CacheRefresh refresh = new CacheRefresh(program, cache.top());
+    CacheMessages.Import done = refresh.await();
+    if (done.failed() == 0 && done.listed() == null) {
+      warn(
+          "no key%s begins with %s/: check the prefix, which has to name a directory"
+              .formatted(excluded.isEmpty() ? "" : " that --exclude leaves", address));
+    }
+    if (done.failed() > 0 && done.added() == 0) {
+      throw undo(cache, done.remarks().get(done.remarks().size() - 1));
+    }
+    return refresh.report(done, json, false);
+  }
+
+  private CacheDirectory begin(LongFunction<CacheMessages.Add> request) throws IOException {
+    CacheDirectory cache = CacheDirectory.begin(directory, request);
+    try {
+      cache.addOptions(excluded, writable);
+    } catch (CommandException e) {
+      throw undo(cache, String.valueOf(e.getMessage()));
+    }
+    return cache;
+  }
+
+  private CommandException undo(CacheDirectory cache, String why) throws IOException {
+    boolean unused = cache.remove(program.getErr());
+    return new CommandException(TerminalText.escape(directory + " was not added: " + why));
+  }
+
+  private void warn(String text) {
+    program.getErr().println(text);
+  }
+}

@@ -1,0 +1,206 @@
+package io.regionfs.origin;
+
+import io.regionfs.archive.Exclusions;
+import io.regionfs.model.Errno;
+import io.regionfs.model.Name;
+import io.regionfs.origin.OriginTree.Found;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.NativeText;
+import io.regionfs.proto.CacheRecord;
+import io.regionfs.threads.Environment;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Examines names at the origin for one import, and decides what the cache shows of them. It tells
+ * the import's progress what it leaves out. Safe for use by many threads.
+ */
+final class OriginScan {
+  /** PATH_MAX, without the NUL. */
+  private static final int MOST_PATH_BYTES = 4095;
+
+  /** A second change within this time may get the same change time. */
+  private static final Duration CLOCK_TICK = Duration.ofMillis(20);
+
+  /** The same for a filesystem that keeps whole seconds. */
+  private static final Duration COARSE_TICK = Duration.ofSeconds(1);
+
+  private final Environment environment;
+  private final OriginTree origin;
+  private final ImportProgress progress;
+  private final boolean keepsLinks;
+  private final Exclusions excluded;
+  private final LinkTargets links;
+
+  /** These are not even examined: a request to RegionFS may wait for this node. */
+  private final Set<String> barred =
+      MountTable.now().mounts().stream()
+          .filter(OriginIdentity::isBarred)
+          .map(mount -> NativeText.of(mount.mountPoint().toString()))
+          .collect(Collectors.toSet());
+
+  OriginScan(
+      Environment environment, CacheRecord cache, OriginTree origin, ImportProgress progress) {
+    this.environment = environment;
+    this.origin = origin;
+    this.progress = progress;
+    this.keepsLinks = cache.getKeepsLinks();
+    this.excluded = new Exclusions(cache.getOptions().getExcludedList());
+    this.links =
+        new LinkTargets(
+            origin.absolute(""),
+            path -> barred.contains("/" + String.join("/", path)) ? null : origin.look(path));
+  }
+
+  /**
+   * @param shown what the cache should have; the targets of links are those for the cache
+   * @param refused names that could not be examined
+   */
+  record Result(Map<String, Found> shown, List<String> refused) {}
+
+  /**
+   * @param names of one directory, in the order of its listing
+   * @param fresh as for {@link OriginTree#find}
+   */
+  Result examine(String directory, List<String> names, Predicate<String> fresh)
+      throws IOException, InterruptedException {
+    List<String> admitted = names.stream().filter(name -> admitOrReport(directory, name)).toList();
+    List<String> refused = new ArrayList<>();
+    Instant examined = environment.timeOfDay();
+    Map<String, Found> found = find(directory, admitted, fresh, refused);
+    if (origin.hasChangeTimes()) {
+      settle(directory, found, examined, refused);
+    }
+    Map<String, Found> shown = new HashMap<>();
+    for (Map.Entry<String, Found> one : found.entrySet()) {
+      Found wanted = shownOrReport(directory, one.getKey(), one.getValue());
+      if (wanted != null) {
+        shown.put(one.getKey(), wanted);
+      }
+    }
+    return new Result(shown, refused);
+  }
+
+  private boolean admitOrReport(String directory, String name) {
+    String path = OriginDirectory.join(directory, name);
+    if (excluded.matches(path)) {
+      return false;
+    }
+    if (name.length() > Name.MAX_BYTES || path.length() > MOST_PATH_BYTES) {
+      leftOut(path, "its path is too long");
+      return false;
+    }
+    if (barred.contains(origin.absolute(path))) {
+      leftOut(path, "RegionFS or /proc is mounted there");
+      return false;
+    }
+    return true;
+  }
+
+  /** A name that the origin refuses fails the import, but costs it no other name. */
+  private Map<String, Found> find(
+      String directory, List<String> names, Predicate<String> fresh, List<String> refused)
+      throws IOException {
+    Map<String, Found> found = new HashMap<>();
+    try {
+      found.putAll(names.isEmpty() ? Map.of() : origin.find(directory, names, fresh));
+    } catch (IOException e) {
+      if (!OriginDirectory.is(e, Errno.EACCES)) {
+        throw e;
+      }
+      if (names.size() == 1) {
+        refused.addAll(names);
+        progress.failed(
+            origin.shown(OriginDirectory.join(directory, names.get(0))),
+            "it may not be examined: leave it out with --exclude");
+        return found;
+      }
+      for (String name : names) {
+        found.putAll(find(directory, List.of(name), fresh, refused));
+      }
+    }
+    return found;
+  }
+
+  /** Looks again at files that have just changed, when a further change would show. */
+  private void settle(
+      String directory, Map<String, Found> found, Instant examined, List<String> refused)
+      throws IOException, InterruptedException {
+    List<String> recent = new ArrayList<>();
+    Duration longest = Duration.ZERO;
+    for (Map.Entry<String, Found> one : found.entrySet()) {
+      Duration pause = pauseAfter(one.getValue().stat(), examined);
+      if (!pause.isZero()) {
+        recent.add(one.getKey());
+        longest = pause.compareTo(longest) > 0 ? pause : longest;
+      }
+    }
+    if (!recent.isEmpty()) {
+      environment.sleep(longest);
+      recent.forEach(found::remove);
+      found.putAll(find(directory, recent, name -> true, refused));
+    }
+  }
+
+  private static Duration pauseAfter(FileStat stat, Instant examined) {
+    boolean coarse = stat.changed().equals(stat.changed().truncatedTo(ChronoUnit.SECONDS));
+    Duration tick = coarse ? COARSE_TICK : CLOCK_TICK;
+    boolean recent = Duration.between(stat.changed(), examined).abs().compareTo(tick) < 0;
+    return stat.isFile() && recent ? tick : Duration.ZERO;
+  }
+
+  /** Null if the cache does not show it. */
+  private @Nullable Found shownOrReport(String directory, String name, Found found)
+      throws IOException {
+    String path = OriginDirectory.join(directory, name);
+    FileStat stat = found.stat();
+    if (stat.isFile() || stat.isDirectory()) {
+      return noted(path, found);
+    }
+    if (stat.type() != FileStat.SYMLINK) {
+      leftOut(path, "it is a device, FIFO or socket");
+      return null;
+    }
+    LinkTargets.End end = links.resolve(directory, found.target());
+    if (end.leadsOut()) {
+      progress.leadsOut(OriginDirectory.names(origin.absolute("")), end.outside());
+      if (!keepsLinks) {
+        leftOut(
+            path, "the link leads out of the origin ('cache add --keep-links' keeps such links)");
+        return null;
+      }
+    }
+    if (end.inCache().length() > MOST_PATH_BYTES) {
+      leftOut(path, "the link's target is too long");
+      return null;
+    }
+    return new Found(stat, found.rights(), end.inCache(), false);
+  }
+
+  /** Tells the progress if the cache refuses users whom the mode would admit. */
+  Found noted(String path, Found found) {
+    if (found.closed()) {
+      progress.leftOut(
+          "the content of " + origin.shown(path),
+          "it may not be listed, so the directory gives 'Permission denied' in the cache");
+    } else if (found.restricted()) {
+      progress.restricted(origin.shown(path));
+    }
+    return found;
+  }
+
+  private void leftOut(String path, String why) {
+    progress.leftOut(origin.shown(path), why);
+  }
+}

@@ -1,0 +1,214 @@
+package io.regionfs.daemon;
+
+import static io.regionfs.daemon.ModelFile.CALLER;
+import static io.regionfs.daemon.ModelFile.O_RDWR;
+import static io.regionfs.daemon.ModelFiles.MIB;
+import static io.regionfs.daemon.ModelFiles.assertFails;
+import static io.regionfs.simulation.SimulatedCluster.SEED;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.admin.CacheMessages;
+import io.regionfs.fs.FileSystem;
+import io.regionfs.model.Errno;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Which names a cache has: exclusions, links, and the files of programs. Without mounts. */
+@SuppressWarnings("NullAway.Init") // set before each test
+class CacheNamesTest {
+  private static final Name INDEX = Name.of("index");
+  private static final Name DATA = Name.of("data");
+
+  @TempDir private Path here;
+  private final SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO);
+  private Path origin;
+  private NodeHost first;
+  private NodeHost second;
+
+  CacheNamesTest() throws IOException {
+    cluster.checkInvariants();
+  }
+
+  @BeforeEach
+  void start() throws Exception {
+    origin = Files.createDirectory(here.toRealPath().resolve("origin"));
+    cluster.addAll(2, 8 * MIB);
+    first = cluster.nodes.get(0);
+    second = cluster.nodes.get(1);
+  }
+
+  @AfterEach
+  void end() throws IOException {
+    cluster.close();
+  }
+
+  private void write(String... paths) {
+    List.of(paths).forEach(path -> TestCache.write(origin.resolve(path), 10, 1));
+  }
+
+  private void addOptions(TestCache cache, boolean writable, String... excluded) {
+    var options = new CacheMessages.Options(cache.top.value(), List.of(excluded), writable);
+    var unused = first.caches().addOptions(options);
+  }
+
+  private TestCache writable() {
+    TestCache cache = new TestCache(cluster, first, origin);
+    addOptions(cache, true);
+    assertThat(cache.refresh(first).failed()).isZero();
+    return cache;
+  }
+
+  private InodeId makeIndex(InodeId directory) {
+    return second.files().makeFile(directory, INDEX, 0644, CALLER).inode();
+  }
+
+  @Test
+  void exclusionsAddUpAndHoldForEachRefresh() {
+    write("a", "a.tmp", "d/b", "d/b.tmp", ".snapshot/daily/a", "d/logs/1", "logs/1");
+    TestCache cache = new TestCache(cluster, first, origin);
+    addOptions(cache, false, ".snapshot", "/logs");
+    assertThat(cache.refresh(first).files()).isEqualTo(5);
+    assertThat(cache.refresh(second).added()).isZero();
+
+    addOptions(cache, false, "*.tmp");
+
+    assertThat(cache.refresh(second).removed()).isEqualTo(2);
+    assertThat(cache.listed(first).excluded()).containsExactly(".snapshot", "/logs", "*.tmp");
+    assertThat(cache.read(first, "d/logs/1")).hasSize(10);
+    assertFails(Errno.ENOENT, () -> cache.inode(first, "d/b.tmp"));
+    assertThatThrownBy(() -> addOptions(cache, false, "[")).hasMessageContaining("not a glob");
+    assertThatThrownBy(() -> addOptions(cache, false, "x".repeat(3000)))
+        .hasMessageContaining("use wildcards");
+  }
+
+  @Test
+  void aRefreshWithNewExclusionsDoesNotJoinARunningImport() {
+    write("a", "d/b.tmp");
+    TestCache cache = new TestCache(cluster, first, origin);
+    var running = first.caches().refresh(new CacheMessages.Refresh(cache.top.value(), 0));
+    assertThat(running.finished()).isFalse();
+
+    addOptions(cache, false, "*.tmp");
+
+    assertThat(cache.refresh(first).files()).isOne();
+    assertFails(Errno.ENOENT, () -> cache.inode(second, "d/b.tmp"));
+  }
+
+  @Test
+  void aBucketHasExclusionsAndNewFilesToo() {
+    List.of("a", "old/b", "d/old/c").forEach(key -> cluster.bucket.sizes.put(key, 10L));
+    TestCache cache = new TestCache(cluster, first);
+    addOptions(cache, true, "old");
+    assertThat(cache.refresh(first).listed()).isOne();
+    InodeId index = makeIndex(cache.top);
+    assertThat(cache.refresh(first).removed()).isZero();
+    assertThat(cache.inode(first, "index")).isEqualTo(index);
+  }
+
+  @Test
+  void aRefreshFollowsALinkWhoseWayHasChanged() throws IOException {
+    write("a/data", "b/data");
+    Path alias = Files.createSymbolicLink(here.resolve("alias"), origin.resolve("a"));
+    Files.createSymbolicLink(origin.resolve("link"), alias.resolve("data"));
+    TestCache cache = new TestCache(cluster, first, origin);
+    assertThat(cache.refresh(first).linksOut()).isNull();
+    Files.delete(alias);
+    Files.createSymbolicLink(alias, origin.resolve("b"));
+
+    assertThat(cache.refresh(second).replaced()).isOne();
+
+    assertThat(first.files().readLink(cache.inode(first, "link")))
+        .asString(UTF_8)
+        .isEqualTo("b/data");
+  }
+
+  @Test
+  void programsMakeFilesBesideThoseOfTheOriginButChangeNoneOfThose() {
+    write("data", "d/data");
+    TestCache cache = writable();
+    FileSystem files = second.files();
+    InodeId directory = cache.inode(second, "d");
+    InodeId data = cache.inode(second, "data");
+    InodeId index = makeIndex(cache.top);
+    Name other = Name.of("other");
+
+    assertFails(Errno.EROFS, () -> files.open(data, O_RDWR, CALLER).close());
+    assertFails(Errno.EROFS, () -> files.unlink(cache.top, DATA));
+    assertFails(Errno.EROFS, () -> files.link(data, cache.top, other));
+    assertFails(Errno.EROFS, () -> files.rename(cache.top, DATA, cache.top, other, 0));
+    assertFails(Errno.EROFS, () -> files.rename(cache.top, INDEX, cache.top, DATA, 0));
+    assertFails(Errno.EROFS, () -> files.rename(cache.top, Name.of("d"), InodeId.ROOT, other, 0));
+    assertFails(Errno.EROFS, () -> ModelFiles.seal(second, directory));
+
+    files.open(index, O_RDWR, CALLER).close();
+    files.rename(cache.top, INDEX, directory, other, 0);
+    assertThat(cache.inode(first, "d/other")).isEqualTo(index);
+    first.files().unlink(directory, other);
+    assertThat(origin.toFile().list()).containsExactlyInAnyOrder("data", "d");
+  }
+
+  @Test
+  void aRefreshKeepsNewFilesWithTheirDirectoriesAndNamesCollisions() throws IOException {
+    write("data", "gone/deep/data", "replaced/data");
+    TestCache cache = writable();
+    InodeId made = second.files().makeDirectory(cache.top, Name.of("made"), 0755, CALLER).inode();
+    List<String> paths = List.of("index", "gone/deep/index", "replaced/index", "made/index");
+    List<InodeId> indexes =
+        List.of(
+            makeIndex(cache.top),
+            makeIndex(cache.inode(second, "gone/deep")),
+            makeIndex(cache.inode(second, "replaced")),
+            makeIndex(made));
+    Files.move(origin.resolve("gone"), here.resolve("gone"));
+    Files.move(origin.resolve("replaced"), here.resolve("replaced"));
+    write("index", "replaced", "made/data");
+
+    CacheMessages.Import done = cache.refresh(first);
+
+    assertThat(done.failed()).isZero();
+    assertThat(done.removed()).isEqualTo(2);
+    assertThat(done.remarks().stream().map(remark -> remark.split(" is left out: ", -1)[0]))
+        .containsExactlyInAnyOrder(origin + "/index", origin + "/replaced", origin + "/made");
+    assertThat(paths.stream().map(path -> cache.inode(first, path))).isEqualTo(indexes);
+    assertFails(Errno.ENOENT, () -> cache.inode(first, "gone/deep/data"));
+
+    Files.move(here.resolve("gone"), origin.resolve("gone"));
+    second.files().unlink(cache.top, INDEX);
+    second.files().unlink(cache.inode(second, "replaced"), INDEX);
+    assertThat(cache.refresh(first).leftOut()).isOne();
+    for (String path : List.of("gone/deep/data", "index", "replaced")) {
+      assertThat(cache.read(second, path)).hasSize(10);
+    }
+  }
+
+  @Test
+  void theRemovalOfACacheLeavesNewFilesInOrdinaryDirectories() {
+    write("data", "d/deep/data", "other/data");
+    TestCache cache = writable();
+    InodeId deep = cache.inode(second, "d/deep");
+    InodeId index = makeIndex(deep);
+
+    assertThat(first.caches().remove(new CacheMessages.Remove(cache.top.value())).finished())
+        .isTrue();
+
+    assertThat(first.caches().list().caches()).isEmpty();
+    assertThat(cache.inode(first, "d/deep/index")).isEqualTo(index);
+    second.files().unlink(deep, INDEX);
+    second.files().rmdir(cache.inode(second, "d"), Name.of("deep"));
+    second.files().rmdir(cache.top, Name.of("d"));
+    second.files().rmdir(InodeId.ROOT, Name.of("cache"));
+  }
+}
