@@ -177,7 +177,7 @@ public final class FuseMount implements AutoCloseable {
       mount.service.mountedAt(mountPoint);
       mount.handover.guard(mount.device);
       ReadAhead.raise(mount.device);
-      DirtyPages.raise(mount.device);
+      DirtyPages.adjust(mount.device);
     } catch (IOException | RuntimeException e) {
       mount.close();
       throw e;

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.function.LongPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,28 +32,41 @@ final class KernelSetting {
    * @return whether the setting was raised
    */
   static boolean raise(Path setting, int value) {
+    return change(setting, value, now -> now < value);
+  }
+
+  /** As {@link #raise}, if the setting is higher. */
+  static void lower(Path setting, long value) {
+    boolean unused = change(setting, value, now -> now > value);
+  }
+
+  private static boolean change(Path setting, long value, LongPredicate isNeeded) {
     if (!Files.isWritable(setting)) {
       LOG.debug("{} cannot be written", setting);
       return false;
     }
     try {
-      int now = read(setting);
-      if (now >= value) {
+      long now = Long.parseLong(firstLine(setting));
+      if (!isNeeded.test(now)) {
         return false;
       }
       Files.writeString(setting, value + "\n", StandardOpenOption.WRITE);
-      LOG.debug("Raised {} from {} to {}", setting, now, value);
+      LOG.debug("Changed {} from {} to {}", setting, now, value);
       return true;
     } catch (IOException | NumberFormatException e) {
-      LOG.debug("{} is not raised to {}", setting, value, e);
+      LOG.debug("{} is not changed to {}", setting, value, e);
       return false;
     }
   }
 
-  /** A number in /proc/sys answers only the first read(2), which so has to ask for all digits. */
   static int read(Path setting) throws IOException {
+    return Integer.parseInt(firstLine(setting));
+  }
+
+  /** A number in /proc/sys answers only the first read(2), which so has to ask for all digits. */
+  private static String firstLine(Path setting) throws IOException {
     try (BufferedReader reader = Files.newBufferedReader(setting)) {
-      return Integer.parseInt(String.valueOf(reader.readLine()).strip());
+      return String.valueOf(reader.readLine()).strip();
     }
   }
 }

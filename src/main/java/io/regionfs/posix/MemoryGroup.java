@@ -135,6 +135,10 @@ public record MemoryGroup(String path, Path limitFile, long limitBytes, long use
         : "raise " + limitFile;
   }
 
+  public boolean isOfVersion1() {
+    return ONE.limits.stream().anyMatch(limitFile::endsWith);
+  }
+
   /** How many bytes can still be charged to the group. */
   public long freeBytes() {
     return Math.max(0, limitBytes - usedBytes);

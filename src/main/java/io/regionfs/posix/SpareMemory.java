@@ -23,10 +23,13 @@ public record SpareMemory(long bytes, Duration validFor) {
   private static final SpareMemory UNLIMITED = new SpareMemory(Long.MAX_VALUE / 4, LONGEST);
 
   /** The reserve is a sixteenth of the limit, from 256 MiB to 8 GiB, but at most a quarter. */
+  public static long reserve(long limitBytes) {
+    return Math.min(
+        Math.max(limitBytes / 16, SMALL_RESERVE), Math.min(limitBytes / 4, LARGEST_RESERVE));
+  }
+
   public static SpareMemory within(long limitBytes, long freeBytes) {
-    long reserve =
-        Math.min(
-            Math.max(limitBytes / 16, SMALL_RESERVE), Math.min(limitBytes / 4, LARGEST_RESERVE));
+    long reserve = reserve(limitBytes);
     if (reserve <= 0) {
       return UNLIMITED; // ramfs, or a tmpfs without a size
     }

@@ -12,6 +12,7 @@ import io.regionfs.model.Caller;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.MemoryGroup;
 import io.regionfs.posix.MountTable;
 import io.regionfs.testing.Seeds;
 import java.io.IOException;
@@ -177,6 +178,9 @@ class KernelPagesIT extends FuseMountFixture {
     Path setting =
         DirtyPages.setting(MountTable.now().at(directory.toRealPath()).orElseThrow().device());
     assumeTrue(Files.isWritable(setting), "skipped: /sys/class/bdi is not for us");
+    assumeTrue(
+        DirtyPages.mostBytes(MemoryGroup.of(Path.of("/"), "self")).isEmpty(),
+        "skipped: the test runs under a memory limit");
     assertThat(Files.readString(setting).strip()).isEqualTo(String.valueOf(DirtyPages.PERCENT));
   }
 
