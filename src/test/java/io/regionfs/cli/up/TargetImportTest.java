@@ -49,8 +49,12 @@ class TargetImportTest {
     String arguments = advice.replaceFirst(".* with: \\S+ ", "");
     String words = shell.run("sh", "-c", "printf '%s\\n' " + arguments).succeeded().out();
     shell.regionfsInThisJvm(words.lines().toArray()).succeeded();
+    return resume(imported);
+  }
+
+  private Path resume(Path target) throws IOException {
     Path loaded = top.resolve("loaded");
-    Restore.of(new DirectoryTarget(imported), OptionalLong.empty())
+    Restore.of(new DirectoryTarget(target), OptionalLong.empty())
         .orElseThrow()
         .resumable(Duration.ofMinutes(15))
         .load(loaded, false, new Progress());
@@ -66,6 +70,17 @@ class TargetImportTest {
     check(imported, ".meta*");
     assertThat(warnings).isEmpty();
     assertThat(saved.toFile().list()).containsExactly("9000");
+  }
+
+  @Test
+  void aJobResumesFromACheckpointThatWasJustEdited() throws Exception {
+    Path target = top.resolve("target");
+    Path copy = top.resolve("copy");
+    shell.regionfsInThisJvm("persist", saved, target, "--marker", ".metadata").succeeded();
+    shell.regionfsInThisJvm("load", target, copy).succeeded();
+    Files.write(copy.resolve("9000/shard"), new byte[3 << 20]);
+    shell.regionfsInThisJvm("persist", copy, target).succeeded();
+    assertThat(resume(target).resolve("9000/shard")).hasSize(3 << 20);
   }
 
   @Test
