@@ -63,9 +63,7 @@ final class DirectoryOrigin implements Origin {
               range.getTolerant()
                   ? readChanged(changed(origin, open, file), range, sink)
                   : readSame(cache, open, file, range, sink))) {
-        if (range.getOpens()) { // the opens that have waited for this version are over soon
-          var unused = prints.ownForerunner(origin.absolute(file.path()), file.version());
-        }
+
         return true;
       }
     } catch (IOException e) {
@@ -113,6 +111,11 @@ final class DirectoryOrigin implements Origin {
       boolean unused = RangeRead.setDirect(open, true);
     }
     return new ChangedFile(open, origin.absolute(file.path()), file, prints);
+  }
+
+  @Override
+  public void onTakenOver(CacheRecord cache, String path) {
+    prints.onTakenOver(new OriginDirectory(cache, filesystems).absolute(path));
   }
 
   @Override

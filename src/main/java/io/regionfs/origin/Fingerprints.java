@@ -24,10 +24,10 @@ final class Fingerprints {
   private static final int MOST_REMEMBERED = 16_384;
 
   /** Longer than an open waits for the new version. */
-  private static final long UNUSED_NANOS = Duration.ofSeconds(15).toNanos();
+  private static final long TAKE_OVER_NANOS = Duration.ofSeconds(15).toNanos();
 
-  /** For the other opens that have waited for the same version. */
-  private static final long USED_NANOS = Duration.ofSeconds(1).toNanos();
+  /** For the opens that have waited for the new version, and now resolve their paths again. */
+  private static final long GRACE_NANOS = Duration.ofSeconds(2).toNanos();
 
   private final Environment environment;
 
@@ -92,12 +92,22 @@ final class Fingerprints {
     forerunners.values().removeIf(one -> one.untilNanos - nanos < 0);
     Forerunner known = forerunners.get(path);
     if (known == null || known.ctime <= old.ctime()) {
-      forerunners.put(path, new Forerunner(now, ctime, nanos + UNUSED_NANOS));
+      forerunners.put(path, new Forerunner(now, ctime, nanos + TAKE_OVER_NANOS));
       limit(forerunners);
     }
   }
 
-  /** Null unless it was taken shortly before this version was made. It then ends soon. */
+  /** The new version is made, so the forerunner ends soon. */
+  synchronized void onTakenOver(String path) {
+    long nanos = environment.nanos();
+    forerunners.computeIfPresent(
+        path,
+        (key, known) ->
+            new Forerunner(
+                known.print, known.ctime, nanos + Math.min(known.untilNanos - nanos, GRACE_NANOS)));
+  }
+
+  /** Null unless it was taken shortly before this version was made. */
   synchronized @Nullable Print ownForerunner(String path, Version version) {
     Forerunner known = forerunners.get(path);
     long nanos = environment.nanos();
@@ -107,8 +117,7 @@ final class Fingerprints {
         || known.print.size > version.size()) {
       return null;
     }
-    long left = Math.min(known.untilNanos - nanos, USED_NANOS);
-    forerunners.put(path, new Forerunner(known.print, known.ctime, nanos + left));
+
     return known.print;
   }
 

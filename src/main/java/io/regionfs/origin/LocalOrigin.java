@@ -108,6 +108,7 @@ final class LocalOrigin implements AutoCloseable {
               LOG.debug("The new version of inode {} was not taken over: {}", file, e.toString());
             } finally {
               takenOver.remove(file);
+              origins.apply(cache).onTakenOver(cache, path);
             }
           });
     }

@@ -34,6 +34,9 @@ public interface Origin {
     return true;
   }
 
+  /** The attempt to take over a new version has ended. Does not block. */
+  default void onTakenOver(CacheRecord cache, String path) {}
+
   /**
    * @param path as in {@link OriginTree}
    */

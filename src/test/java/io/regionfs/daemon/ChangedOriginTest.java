@@ -140,7 +140,7 @@ class ChangedOriginTest extends CacheHosts {
         });
 
     for (int i = 0; i < 6; i++) {
-      cluster.pass(Duration.ofSeconds(2));
+      cluster.pass(Duration.ofSeconds(3));
       evictAll(); // a whole copy would stand for the file until a refresh
       long before = Files.size(file);
       byte[] found = cache.read(host(i % 3), "f0");
