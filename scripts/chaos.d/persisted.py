@@ -6,7 +6,8 @@ usage: persisted.py KIND DIRECTORY HOST HOSTS SEED PAUSE TARGET
 The arguments and the ledger are those of sealed.py. The calls are
   rotate STEP     writes a checkpoint, completes it by a marker or a rename, and removes the host's older ones
   look STEP       lists the directory, while all hosts compute
-  verify NUMBER   reads a generation: each checkpoint that looks complete is, and no host has gone back
+  verify NUMBER   reads a generation: each checkpoint that looks complete is, and no host has gone back.
+                  The link to the newest generation at rest leads to no pruned one
 """
 
 import contextlib
@@ -86,6 +87,10 @@ def verify(generation: int) -> str:
     if any(steps.get(writer, 0) < step for writer, step in newest_steps.items()):
         return f"wrong steps {steps} after {newest_steps}"
     newest_steps.update(steps)
+    current = target / "current"
+    linked = current.resolve()
+    if linked.name != current.name and not linked.exists() and current.resolve() == linked:
+        return f"wrong link to {linked}"
     return "right"
 
 

@@ -68,6 +68,12 @@ public final class FileNames {
     return path.substring(0, name) + DIGITS.matcher(path.substring(name)).replaceAll("\0");
   }
 
+  /** Whether the paths part at siblings whose names differ only in their numbers. */
+  public static boolean partAtNumbers(String path, String other) {
+    return upwards(path)
+        .anyMatch(at -> upwards(other).anyMatch(to -> !to.equals(at) && stem(to).equals(stem(at))));
+  }
+
   /** As {@link #of}. */
   public static void requireBelow(String path) {
     var unused = of(path);

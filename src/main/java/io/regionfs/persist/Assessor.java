@@ -100,7 +100,7 @@ final class Assessor {
     List<Seen> unrest = only(restless, one -> !FileNames.isIn(one.name, half));
     unrestSince = unrest.isEmpty() ? Instant.MAX : Activity.earlier(unrestSince, now);
 
-    Saves kept = rules.hasReplaced ? saves.withLastReplaced() : saves;
+    Saves kept = rules.replaced.isEmpty() ? saves : saves.withLastReplaced();
     Set<String> leftOut = half.equals("/") ? Set.of() : Set.of(half);
     List<Seen> open = only(restless, one -> one.isOpen);
     Stability rank = runs || state == JobState.SUCCEEDED ? Stability.QUIET : Stability.FINAL;
@@ -108,12 +108,10 @@ final class Assessor {
     if (unrest.isEmpty()) {
       var added =
           only(rules.fresh, f -> !missing.containsKey(f.name) && !FileNames.isIn(f.name, half));
-      kept = kept.withRest(next, !added.isEmpty() || rules.hasReplaced).withSkips(skips);
+      kept = kept.withRest(next, !added.isEmpty() || !rules.replaced.isEmpty()).withSkips(skips);
     } else {
-      reason =
-          open.isEmpty()
-              ? unrest.get(0).name + " had just changed"
-              : open.get(0).name + " was being written";
+      Seen first = (open.isEmpty() ? unrest : open).get(0);
+      reason = first.name + (first.isOpen ? " was being written" : " had just changed");
     }
     rank = !unrest.isEmpty() || (runs && rules.counted.isEmpty()) ? Stability.RECENT : rank;
     rank = open.isEmpty() && leftOut.isEmpty() ? rank : Stability.PARTIAL;

@@ -3,13 +3,12 @@ package io.regionfs.persist;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Comparator;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /** The stability of generations. If it rises after a manifest was written, an empty key says so. */
 public final class History {
@@ -25,12 +24,12 @@ public final class History {
   }
 
   public Stability stabilityOf(Manifest manifest) {
-    Stability written =
+    var written =
         manifest.assessment().map(Manifest.Assessment::stability).orElse(Stability.RECENT);
-    return Stream.of(Stability.values())
-        .filter(one -> one == written || plans.contains(mark(manifest, one)))
-        .max(Comparator.naturalOrder())
-        .orElseThrow();
+    return Collections.max(
+        Lists.only(
+            List.of(Stability.values()),
+            one -> one == written || plans.contains(mark(manifest, one))));
   }
 
   private static String mark(Manifest manifest, Stability stability) {

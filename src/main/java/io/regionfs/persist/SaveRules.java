@@ -2,6 +2,7 @@ package io.regionfs.persist;
 
 import static io.regionfs.archive.FileNames.isIn;
 import static io.regionfs.archive.FileNames.parent;
+import static io.regionfs.archive.FileNames.partAtNumbers;
 import static io.regionfs.archive.FileNames.stem;
 import static io.regionfs.archive.FileNames.upwards;
 import static io.regionfs.persist.Lists.only;
@@ -31,7 +32,7 @@ final class SaveRules {
   final List<Seen> counted;
 
   final List<Seen> fresh;
-  final boolean hasReplaced;
+  final List<Manifest.Entry> replaced;
   final Optional<Seen> marker;
   private final QuietRule rule;
   private final Map<String, Seen> seen;
@@ -57,7 +58,7 @@ final class SaveRules {
     Set<String> logs = activity.logs();
     var gone =
         only(base.files(), f -> !logs.contains(f.name()) && !times.contains(f.file().modified()));
-    hasReplaced = gone.stream().anyMatch(f -> !hadLarge || f.file().size() >= Activity.LARGE_BYTES);
+    replaced = only(gone, f -> !hadLarge || f.file().size() >= Activity.LARGE_BYTES);
   }
 
   /** Its time tells a file from its successor, also after a rename or a load. */
@@ -129,9 +130,12 @@ final class SaveRules {
     boolean hasAll = missing.isEmpty() && blocked.isEmpty();
     var all = only(counted, one -> !hasAll && (one.isLarge || !one.isOpen));
     Instant marked = marker.map(one -> one.changed).orElse(Instant.MIN);
-    return Stream.of(all, only(all, one -> !one.changed.isAfter(marked)))
-        .flatMap(files -> files.isEmpty() ? Stream.empty() : lostOf(files, marked, missing))
-        .findFirst();
+    var lost =
+        Stream.of(all, only(all, one -> !one.changed.isAfter(marked)))
+            .filter(files -> !files.isEmpty())
+            .flatMap(files -> lostOf(files, marked, missing));
+    Predicate<String> succeeds = at -> replaced.stream().anyMatch(f -> partAtNumbers(at, f.name()));
+    return Stream.concat(lost, blocked.stream().filter(succeeds.and(this::isNew))).findFirst();
   }
 
   /** A checkpoint is its last file's numbered directory, burst, and overwritten neighbours. */
@@ -163,12 +167,10 @@ final class SaveRules {
     }
     var parts = only(files, one -> isFresh(one) ? isInBurst.test(one) : !isNew(last.name));
     for (String name : only(blocked, any -> isFresh(last) || isNew(any))) { // has unknown contents
-      var twins = upwards(last.name).filter(at -> stem(at).equals(stem(name)));
-      boolean isPart =
-          twins.anyMatch(at -> isNew(name) || !isNew(at)) || rule.markers().matches(name);
-      if (isPart
-          || (isIn(name, home) && (hasTwin || isNew(home)))
-          || parts.stream().anyMatch(one -> isIn(one.name, name))) {
+      boolean isRank = partAtNumbers(name, last.name) && (isNew(name) || !isNew(parent(last.name)));
+      boolean isInside = isIn(name, home) && (hasTwin || isNew(home));
+      boolean hasPart = parts.stream().anyMatch(one -> isIn(one.name, name));
+      if (isRank || isInside || hasPart || rule.markers().matches(name)) {
         found.add(name);
       }
     }

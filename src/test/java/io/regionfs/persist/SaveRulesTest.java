@@ -68,6 +68,7 @@ class SaveRulesTest {
           ''| 1/a 9 pass 2/a ?1 9 pass                            | 1/a 2/a
           ''| 1/a 9 pass 2/a 2/loader/x. ?2/loader 9 pass         | 1/a
           m | 1/a m. pass x. 2/a m. ?2 pass                       | 1/a m
+          m | 1/a m. pass 2/a m. -1 ?2 pass                       | 1/a m
           ''| r0/a r1/a 9 pass r0/b r1/b ?r0 9 pass               | r0/a r1/a
           ''| a opt/a 9 pass x. a opt/a ?opt 9 pass               | a opt/a
           # Lost files

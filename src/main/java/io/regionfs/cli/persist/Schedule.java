@@ -50,7 +50,9 @@ public final class Schedule implements AutoCloseable {
   private static final int MOST_NAMED = 10;
   private static final Duration LEAST_LOOK_PAUSE = Duration.ofMillis(500);
 
-  /** Looks take at most a fifth of the time while a pass waits for them, and else a fiftieth. */
+  /**
+   * Looks take at most a fifth of the time while a save or a pass is pending, and else a fiftieth.
+   */
   private static final int PAUSE_PER_LOOK = 4;
 
   private static final int PAUSE_PER_IDLE_LOOK = 49;
@@ -219,7 +221,9 @@ public final class Schedule implements AutoCloseable {
       pause =
           Math.max(
               LEAST_LOOK_PAUSE.toNanos(),
-              (awaitsQuiet || isDue ? PAUSE_PER_LOOK : PAUSE_PER_IDLE_LOOK)
+              (awaitsQuiet || isDue || advice == Persister.Advice.WAIT
+                      ? PAUSE_PER_LOOK
+                      : PAUSE_PER_IDLE_LOOK)
                   * (System.nanoTime() - start));
     }
   }
