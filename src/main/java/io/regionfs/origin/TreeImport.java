@@ -227,7 +227,11 @@ final class TreeImport {
     origin.load(path);
     Map<String, Found> found = new HashMap<>();
     try {
-      found.putAll(scan.examine(parent, List.of(name), any -> true).shown());
+      OriginScan.Result now = scan.examine(parent, List.of(name), any -> true);
+      if (!now.refused().isEmpty()) {
+        return;
+      }
+      found.putAll(now.shown());
     } catch (IOException e) {
       if (!OriginDirectory.isGone(e)) {
         throw e;

@@ -8,19 +8,29 @@ import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.admin.CacheMessages;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.posix.Processes;
+import io.regionfs.proto.ChangeCache;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -105,6 +115,62 @@ class CacheNamesTest {
 
     assertThat(cache.refresh(first).files()).isOne();
     assertFails(Errno.ENOENT, () -> cache.inode(second, "d/b.tmp"));
+  }
+
+  @Test
+  void idleThreadsHelpWithADirectoryThatTakesLong() {
+    IntStream.range(0, 400).forEach(i -> write("f" + i));
+    TestCache cache = new TestCache(cluster, first, origin);
+    Set<ChangeCache> sent = new HashSet<>();
+    Predicate<ChangeCache> note = batch -> batch.getEntriesCount() == 100 && sent.add(batch);
+    Runnable release = holdChanges(note);
+    var importing = cluster.inBackground(() -> cache.refresh(first));
+    cluster.pass(Duration.ofMillis(700));
+    assertThat(sent).hasSize(1);
+
+    release.run();
+    release = holdChanges(note);
+    cluster.pass(Duration.ofMillis(700));
+
+    assertThat(sent).hasSize(4);
+    release.run();
+    assertThat(cluster.join(importing).files()).isEqualTo(400);
+  }
+
+  private Runnable holdChanges(Predicate<ChangeCache> held) {
+    return cluster.network.hold(call -> held.test(call.request().getOperation().getChangeCache()));
+  }
+
+  @Test
+  void aColleaguesFilesHaveTheReadersRightsAndAClosedDirectoryRefusesEverybody() throws Exception {
+    assumeThat(Processes.ownUser()).as("root, to read as another user").isZero();
+    write("open", "private", "closed/data");
+    Map.of("..", 0755, ".", 0755, "open", 0644, "private", 0600, "closed", 0711)
+        .forEach(this::chmod);
+    TestCache cache = new TestCache(cluster, first, origin, 0755, false, 65_534L);
+    assertThat(cache.refresh(first).remarks()).singleElement().asString().contains("closed");
+    assertThat(Stream.of("", "open", "private", "closed").map(path -> cache.mode(second, path)))
+        .containsExactly("555", "444", "0", "0");
+    InodeId closed = cache.inode(second, "closed");
+    assertFails(Errno.EACCES, () -> second.files().openDirectory(closed).close());
+    assertFails(Errno.EACCES, () -> cache.inode(second, "closed/data"));
+
+    chmod("closed", 0755);
+    cache.refresh(first);
+    assertThat(cache.mode(second, "closed")).isEqualTo("555");
+    assertThat(cache.inode(second, "closed/data")).isNotNull();
+
+    chmod("closed", 0700);
+    assertThat(cache.refresh(first).removed()).isOne();
+    assertFails(Errno.EACCES, () -> cache.inode(second, "closed/data"));
+  }
+
+  private void chmod(String path, int mode) {
+    try {
+      Files.setAttribute(origin.resolve(path), "unix:mode", mode);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   @Test

@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.Random;
+import org.jspecify.annotations.Nullable;
 
 /** A cache of a directory, and what commands and programs do with it. */
 final class TestCache {
@@ -41,12 +42,25 @@ final class TestCache {
    * @param mode of the directory before it becomes a cache
    */
   TestCache(SimulatedCluster cluster, NodeHost host, Path origin, int mode, boolean share) {
+    this(cluster, host, origin, mode, share, null);
+  }
+
+  /**
+   * @param user with whose rights the origin is read; null: the user of this process
+   */
+  TestCache(
+      SimulatedCluster cluster,
+      NodeHost host,
+      Path origin,
+      int mode,
+      boolean share,
+      @Nullable Long user) {
     this.cluster = cluster;
     this.origin = origin;
     this.top = host.files().makeDirectory(InodeId.ROOT, Name.of("cache"), mode, CALLER).inode();
     host.files().sync();
     var unused =
-        host.caches().add(new CacheMessages.Add(top.value(), origin.toString(), null, share, null));
+        host.caches().add(new CacheMessages.Add(top.value(), origin.toString(), user, share, null));
   }
 
   /** Adds a cache of the cluster's bucket, without its files. */

@@ -44,6 +44,20 @@ class CacheRuleIT {
     }
   }
 
+  @Test
+  void aClosedDirectoryOfACacheDoesNotFailAStageOut() throws Exception {
+    try (ClusterFixture none = new ClusterFixture()) {
+      asRoot(none, "chmod 755 .; mkdir set; mkdir -m 700 set/closed; touch set/a");
+      String job =
+          "$0 cache add --user nobody set mnt/set; ! ls mnt/set/closed && echo 1 >mnt/result";
+      asRoot(
+          none,
+          "R='%s'; \"$R\" run \"$PWD/mnt\" --hosts localhost --memory 32M --stage-out out -- sh -ec '%s' \"$R\""
+              .formatted(Shell.REGIONFS, job));
+      assertThat(none.directory.resolve("out").toFile().list()).containsExactly("result");
+    }
+  }
+
   private static void asRoot(ClusterFixture cluster, String script) throws Exception {
     cluster
         .shell
