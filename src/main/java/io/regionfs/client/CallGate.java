@@ -13,6 +13,7 @@ import io.regionfs.rpc.RpcResponder;
 import io.regionfs.verbs.FabricListener;
 import io.regionfs.verbs.MemoryAlias;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 
 /**
  * Admits the calls that are meant for this process. It ties calls to one-sided connections, so that
@@ -113,6 +114,18 @@ record CallGate(ClusterMember self, FabricListener memory) {
     @Override
     public boolean isFenced() {
       return !memory.honours(ticket);
+    }
+
+    @Override
+    public BooleanSupplier connectionEnd() {
+      return new ConnectionEnd(memory, ticket);
+    }
+  }
+
+  private record ConnectionEnd(FabricListener memory, long ticket) implements BooleanSupplier {
+    @Override
+    public boolean getAsBoolean() {
+      return !memory.honours(ticket) && memory.fence(ticket).isDone();
     }
   }
 }

@@ -1,14 +1,16 @@
 package io.regionfs.data;
 
+import io.regionfs.model.ExtentSet;
+import io.regionfs.proto.ChangedRanges;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What was overwritten in a file since an earlier version. Appends do not count.
+ * What was written in a file since an earlier version. Ranges may include unchanged bytes.
  *
  * @param version the present one, with a number for each part; empty if a home cannot tell
- * @param ranges null if they are not known, as after one-sided writes
+ * @param ranges null unless the home can prove that they lack no write that has returned
  */
 public record Changes(List<Long> version, @Nullable List<Range> ranges) {
   public static final Changes UNKNOWN = new Changes(List.of(), null);
@@ -28,6 +30,31 @@ public record Changes(List<Long> version, @Nullable List<Range> ranges) {
     public boolean overlaps(Range other) {
       return from < other.to && other.from < to;
     }
+
+    public static List<Range> listOf(ExtentSet set) {
+      List<Range> ranges = new ArrayList<>();
+      set.forEach(0, Long.MAX_VALUE, (from, to) -> ranges.add(new Range(from, to)));
+      return ranges;
+    }
+
+    /** The shortest range that includes both. */
+    public Range spanWith(@Nullable Range other) {
+      return other == null ? this : new Range(Math.min(from, other.from), Math.max(to, other.to));
+    }
+  }
+
+  public static ChangedRanges message(List<Range> ranges) {
+    ChangedRanges.Builder message = ChangedRanges.newBuilder();
+    ranges.forEach(range -> message.addBounds(range.from()).addBounds(range.to()));
+    return message.build();
+  }
+
+  public static List<Range> rangesOf(ChangedRanges message) {
+    List<Range> ranges = new ArrayList<>();
+    for (int i = 0; i + 1 < message.getBoundsCount(); i += 2) {
+      ranges.add(new Range(message.getBounds(i), message.getBounds(i + 1)));
+    }
+    return ranges;
   }
 
   /** The number of a version of one part; {@link #NO_NUMBER} for any other version. */

@@ -5,7 +5,6 @@ import io.regionfs.posix.Memory;
 import io.regionfs.proto.ChangeWord;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.TransferException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -46,10 +45,7 @@ public final class MemoryBatch {
   private final long[] values = new long[MAX_OPERATIONS];
   private final Batch device;
 
-  /** Keeps the scratch memory from being freed. */
-  @SuppressWarnings("UnusedVariable")
-  private final ByteBuffer scratchOwner;
-
+  private final Workspace work;
   private final long scratch;
   private final int scratchKey;
 
@@ -68,7 +64,7 @@ public final class MemoryBatch {
 
   MemoryBatch(Workspace work) {
     this.device = work.batch();
-    this.scratchOwner = work.owner();
+    this.work = work;
     this.scratch = work.address();
     this.scratchKey = work.key();
   }
@@ -307,6 +303,19 @@ public final class MemoryBatch {
       case SWAP ->
           device.compareAndSwap(
               local, keys[operation], remote, key, operands[operation], values[operation]);
+    }
+  }
+
+  /** Hands the device a mark for each change. It covers the operations that were posted. */
+  void postMarks(Cards cards, Pace pace, Duration deadline) throws TransferException {
+    for (int i = 0; i < size; i++) {
+      if (changes(i) && length(i) > 0) {
+        if (device.size() >= Batch.MAX_OPERATIONS - 1) {
+          execute(pace, deadline);
+          clearDevice();
+        }
+        cards.mark(work, offsets[i], ends[i]);
+      }
     }
   }
 

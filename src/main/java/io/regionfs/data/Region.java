@@ -238,7 +238,7 @@ public interface Region extends AutoCloseable {
   }
 
   /**
-   * May call the home. Only changes that have set the times count.
+   * May call the home, which logs the changes from the first such call on.
    *
    * @param version of an earlier result, or empty
    */

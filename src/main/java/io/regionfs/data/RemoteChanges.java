@@ -7,7 +7,6 @@ import io.regionfs.proto.AskDigests;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Ping;
-import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
@@ -16,21 +15,17 @@ import java.util.Optional;
 final class RemoteChanges {
   private RemoteChanges() {}
 
-  /** As {@link Region#changesSince}. A home of 0.7.0 tells only its version. */
+  /** As {@link Region#changesSince}. */
   static Changes since(RemoteRegion region, long version) {
     HomeReply reply =
         region.untilAnswered(
             HomeCall.newBuilder().setStat(Ping.getDefaultInstance()).setChangesSince(version));
-    if (reply.getVersion() == 0) {
+    if (!reply.getLogsAllWrites() || reply.getVersion() == 0) {
       return Changes.UNKNOWN;
     }
-    List<Long> bounds = reply.getChanged().getBoundsList();
-    List<Changes.Range> ranges = new ArrayList<>();
-    for (int i = 0; i + 1 < bounds.size(); i += 2) {
-      ranges.add(new Changes.Range(bounds.get(i), bounds.get(i + 1)));
-    }
-    boolean known = reply.hasChanged() || reply.getVersion() == version;
-    return new Changes(List.of(reply.getVersion()), known ? ranges : null);
+    return new Changes(
+        List.of(reply.getVersion()),
+        reply.hasChanged() ? Changes.rangesOf(reply.getChanged()) : null);
   }
 
   /** As {@link Region#digests}. */

@@ -9,13 +9,15 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.TransferException.Reason;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The bytes of a region, for a program that uses them as memory. It reads and writes within the
  * size, and does not extend the region. If the range is known, each operation is one work request,
- * and nothing else is read.
+ * and nothing else is read. So a change cannot find out whether a host follows the region, and
+ * always marks its {@link Cards}.
  *
  * <p>Why the slot need not be read: a part of the region is known if the home has exposed it and
  * the size, read after that, was beyond it. Before the region shrinks, the home closes all
@@ -130,7 +132,7 @@ public final class RemoteMemory implements AutoCloseable {
   /** Returns false if the file has several parts. */
   private boolean executeAtOnePart(MemoryBatch batch) {
     View at = view;
-    if (at != null && at.isCurrent() && batch.isCoveredBy(at.known)) {
+    if (at != null && at.isCurrent() && batch.isCoveredBy(at.known) && !lacksCards(at, batch)) {
       try {
         run(at, batch);
         return true;
@@ -159,6 +161,9 @@ public final class RemoteMemory implements AutoCloseable {
         at = learn(at, transfer, batch.offset(i), batch.end(i), batch.changes());
       }
     }
+    if (lacksCards(at, batch) && !isForwarded(at, batch)) {
+      transfer.askForCards(List.of());
+    }
     if (isForwarded(at, batch)) {
       forward(remote, transfer, batch);
     } else if (batch.isCoveredBy(at.known)) {
@@ -167,6 +172,10 @@ public final class RemoteMemory implements AutoCloseable {
       runWithHoles(transfer, at, batch);
     }
     return true;
+  }
+
+  private static boolean lacksCards(View at, MemoryBatch batch) {
+    return batch.changes() && at.region.mayNeedCards();
   }
 
   private static boolean isForwarded(View at, MemoryBatch batch) {
@@ -316,6 +325,7 @@ public final class RemoteMemory implements AutoCloseable {
       Duration deadline = deadline(batch);
       for (int i = 0; i < batch.size(); i++) {
         if (byCall && batch.isAtomic(i)) {
+          postMarks(at, batch); // the call may fail
           batch.execute(pace, deadline);
           batch.begin(link);
           batch.old(i, changeByCall(at.remote, batch, i, called));
@@ -324,6 +334,7 @@ public final class RemoteMemory implements AutoCloseable {
           batch.post(at.known, i, pace, deadline);
         }
       }
+      postMarks(at, batch);
       if (stamps) {
         long nanos = TimeUnit.MILLISECONDS.toNanos(now);
         batch.postTimes(at.region, Slot.after(at.region.ctimeNanos(), nanos));
@@ -347,6 +358,13 @@ public final class RemoteMemory implements AutoCloseable {
     }
     homes.traffic().oneSided().read(batch.bytesRead());
     homes.traffic().oneSided().written(batch.bytesWritten());
+  }
+
+  private void postMarks(View at, MemoryBatch batch) throws TransferException {
+    Cards cards = at.region.cards();
+    if (cards != null) {
+      batch.postMarks(cards, at.pace(), deadline(batch));
+    }
   }
 
   private Duration deadline(MemoryBatch batch) {
@@ -375,6 +393,7 @@ public final class RemoteMemory implements AutoCloseable {
       if (batch.isCoveredBy(at.known, i)) {
         batch.begin(link);
         batch.post(at.known, i, at.pace(), deadline(batch));
+        postMarks(at, batch);
         batch.execute(at.pace(), deadline(batch));
         continue;
       }

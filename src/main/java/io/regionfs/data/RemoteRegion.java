@@ -153,7 +153,8 @@ final class RemoteRegion implements Region {
                   Attach.newBuilder()
                       .setMayBeNew(mayBeNew)
                       .setHasAtomics(homes.hasAtomics())
-                      .setStampsWrites(true))
+                      .setStampsWrites(true)
+                      .setMarksCards(true))
               .build();
       long askedAt = homes.environment().nanos();
       RemoteRegionState made =

@@ -6,6 +6,7 @@ import io.regionfs.proto.Exposure;
 import io.regionfs.proto.Exposures;
 import io.regionfs.proto.SizeSwap;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What this host knows of a region over one connection to its home: the address of the slot, which
@@ -39,6 +40,8 @@ final class RemoteRegionState {
   private volatile long ctimeNanos;
   private volatile long stampedNanos;
   private volatile boolean writtenByHome;
+  private volatile @Nullable Cards cards;
+  private volatile boolean mayNeedCards;
 
   /** The host was the home after this {@code Environment.nanos}. */
   private volatile long confirmedAt;
@@ -50,6 +53,7 @@ final class RemoteRegionState {
     this.slotKey = attached.getSlotKey();
     this.region = attached.getRegion();
     this.takesMasks = attached.getTakesMasks();
+    this.mayNeedCards = attached.getHasCards();
     this.sizeSwappedByCall = attached.getSizeSwap() != SizeSwap.SIZE_SWAP_ONE_SIDED;
   }
 
@@ -176,6 +180,21 @@ final class RemoteRegionState {
 
   void onStamping(long nanos) {
     stampedNanos = nanos;
+  }
+
+  /** Null until this host has asked for them, and if the home has none. */
+  @Nullable Cards cards() {
+    return cards;
+  }
+
+  /** Whether the home may have cards for the region, for which this host has not asked yet. */
+  boolean mayNeedCards() {
+    return mayNeedCards;
+  }
+
+  void onCards(@Nullable Cards told) {
+    cards = told;
+    mayNeedCards = false; // last, so that a writer who reads this first finds the cards
   }
 
   /** Whether the home applies masks, which one of 0.7.0 does not. */

@@ -59,7 +59,8 @@ final class ScratchPool<T> implements AutoCloseable {
     long address = Memory.addressOf(slab) + used;
     used += Workspace.BYTES;
     int key = registrations.get(registrations.size() - 1).localKey();
-    return maker.apply(new Workspace(connection.newBatch(), address, key, slab));
+    return maker.apply(
+        new Workspace(connection.newBatch(), address, Memory.addressOf(slab), key, slab));
   }
 
   @GuardedBy("this")
@@ -71,8 +72,9 @@ final class ScratchPool<T> implements AutoCloseable {
     } catch (IOException e) {
       throw new FsException(Errno.ENOMEM, String.valueOf(e.getMessage()), e);
     }
+    Memory.fill(Memory.addressOf(made), Cards.MOST_AT_ONCE, (byte) 1);
     slab = made;
-    used = 0;
+    used = Cards.MOST_AT_ONCE;
   }
 
   synchronized void giveBack(T idle) {

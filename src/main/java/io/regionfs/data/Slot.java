@@ -18,7 +18,8 @@ import java.time.Instant;
  *  32  allocated bytes of memory that the region holds, written by the home alone
  *  40  state     what the host has to find out about the region after a crash: one of the constants below.
  *               Bits 63..8: the least version of the file's layout under which the region may be used
- *  48  copy      of a copy: the number that its home chose for it
+ *  48  copy      of a copy: the number that its home chose for it. Otherwise not 0 once a host follows the
+ *               region's changes: one-sided writers then have to mark its {@link Cards}
  *  56  wanted    not 0 if the region should have copies: a new process of the home then asks how many.
  *               Bits 63..36 and 35..1 are the number of blocks of 4 KiB and the first one that a host
  *               with an exclusive write lease is writing, or has written last

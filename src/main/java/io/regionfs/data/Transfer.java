@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.Changes.Range;
 import io.regionfs.data.ExposureMap.Entry;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
@@ -9,6 +10,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
+import io.regionfs.proto.CardsPlace;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Exposures;
 import io.regionfs.proto.FurtherStripes;
@@ -20,11 +22,18 @@ import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.TransferException.Reason;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One attempt to read or write a region one-sided. It has what this host knows of the region, a
  * batch of operations, and the steps that reads and writes consist of. A step that fails throws an
  * exception, which ends the attempt. Used by one thread.
+ *
+ * <p>No write escapes the home's log of changes. A batch that stores bytes also marks their {@link
+ * Cards}. While this host knows of none, the batch reads the slot after the bytes instead. Either
+ * that shows a follower, and a call reports the bytes, or the first follower comes after the bytes
+ * and compares all its pages. A batch that fails ends the connection, which the home notices.
  */
 final class Transfer implements AutoCloseable {
   /**
@@ -45,8 +54,8 @@ final class Transfer implements AutoCloseable {
   private static final int RANGE = OLD_WORD + Long.BYTES;
   private static final int ROUND = RANGE + Long.BYTES;
 
-  /** Operations of a batch that are kept free for the times, the size and the slot. */
-  private static final int RESERVED_OPERATIONS = 3;
+  /** Operations of a batch that are kept free for the cards, the times, the size and the slot. */
+  private static final int RESERVED_OPERATIONS = 4;
 
   /** Begins the transfers of one region. Safe for use by many threads. */
   record Source(
@@ -81,6 +90,12 @@ final class Transfer implements AutoCloseable {
   private long oldestRound = Long.MAX_VALUE;
   private boolean seenCopies;
 
+  /** Spans the bytes that the batch stores and does not mark yet; null if there are none. */
+  private @Nullable Range unmarked;
+
+  /** Whether the batch reads the slot after its last store. */
+  private boolean readsSlot;
+
   @MustBeClosed
   private Transfer(Source source, RemoteRegionState region) {
     this.source = source;
@@ -108,10 +123,60 @@ final class Transfer implements AutoCloseable {
     batch.clear();
     storedTo = 0;
     batchBytes = 0;
+    unmarked = null;
+  }
+
+  /** Adds the marks of the stores so far to the batch, if this host knows the cards. */
+  private void mark() {
+    if (unmarked != null && !region.mayNeedCards()) {
+      Cards cards = region.cards();
+      if (cards != null) {
+        cards.mark(work, unmarked.from(), unmarked.to());
+      }
+      unmarked = null;
+    }
+  }
+
+  private void beforeBatch() {
+    mark();
+    if (unmarked != null && !readsSlot) {
+      readSlot();
+    }
+  }
+
+  private void afterBatch() throws TransferException, InterruptedException {
+    Range stored = unmarked;
+    unmarked = null;
+    if (stored == null || slot(Slot.COPY) == 0) {
+      return;
+    }
+    boolean reported = false;
+    try {
+      askForCards(List.of(stored));
+      reported = true;
+    } catch (RpcException e) {
+      throw new TransferException(
+          Reason.DISCONNECTED, "a write is not reported: " + e.getMessage());
+    } finally {
+      if (!reported) {
+        region.link().abandon();
+      }
+    }
+  }
+
+  /**
+   * @param stored what this host has written without marking it
+   */
+  void askForCards(List<Range> stored) throws RpcException, InterruptedException {
+    HomeReply reply = call(HomeCall.newBuilder().setCards(Changes.message(stored)), 0);
+    CardsPlace place = reply.getCards();
+    region.onCards(reply.hasCards() ? new Cards(place.getAddress(), place.getKey()) : null);
   }
 
   /** Adds a read of the slot to the batch. Afterwards, {@link #slotRead} evaluates it. */
   void readSlot() {
+    mark();
+    readsSlot = true;
     batch.read(scratch, work.key(), region.slotAddress(), region.slotKey(), Slot.BYTES);
   }
 
@@ -122,6 +187,7 @@ final class Transfer implements AutoCloseable {
 
   /** Adds a write of mtime and ctime to the batch. */
   void writeTimes(long nanos) {
+    mark(); // first, because new times make followers ask
     region.onStamping(nanos);
     Memory.putLong(scratch + TIMES, nanos);
     Memory.putLong(scratch + TIMES + Long.BYTES, nanos);
@@ -166,7 +232,8 @@ final class Transfer implements AutoCloseable {
   /** As {@link #store}, to an address at the home. */
   void write(Local local, long address, int key, int length)
       throws TransferException, InterruptedException {
-    store(ExposureMap.EMPTY.with(new Entry(0, length, address, key, true)), 0, length, local);
+    store(
+        ExposureMap.EMPTY.with(new Entry(0, length, address, key, true)), 0, length, local, false);
   }
 
   /**
@@ -289,6 +356,7 @@ final class Transfer implements AutoCloseable {
   /** Executes the batch, if the operation may still be made ({@link AttemptGuard}). */
   void execute(long bytes) throws TransferException, InterruptedException {
     Pace pace = source.pace();
+    beforeBatch();
     region.link().beginTransfer(batchBytes);
     try {
       AttemptGuard.check();
@@ -301,15 +369,18 @@ final class Transfer implements AutoCloseable {
     } finally {
       region.link().endTransfer(batchBytes);
     }
+    afterBatch();
   }
 
   /** As {@link #execute}, but does not wait. The caller then calls {@link #await}. */
   void start(long bytes) throws TransferException, InterruptedException {
+    beforeBatch();
     region.link().connection().start(batch, source.options().attemptFor(bytes));
   }
 
   void await() throws TransferException, InterruptedException {
     region.link().connection().await(batch);
+    afterBatch();
   }
 
   /** Notes what the batch has read from the slot, and returns the size word. */
@@ -442,6 +513,14 @@ final class Transfer implements AutoCloseable {
    */
   void store(ExposureMap map, long from, long to, Local local)
       throws TransferException, InterruptedException {
+    store(map, from, to, local, source.target().copy() == 0);
+  }
+
+  /**
+   * @param logged false for memory whose changes nobody follows: a backup, or a staging buffer
+   */
+  private void store(ExposureMap map, long from, long to, Local local, boolean logged)
+      throws TransferException, InterruptedException {
     source.traffic().oneSided().written(to - from);
     long position = from;
     while (position < to) {
@@ -455,6 +534,10 @@ final class Transfer implements AutoCloseable {
         batch.write(part, local.key, entry.addressOf(position), entry.key(), length);
       }
       storedTo = batch.size();
+      readsSlot = false;
+      if (logged) {
+        unmarked = new Range(position, end).spanWith(unmarked);
+      }
       position = end;
     }
   }

@@ -7,9 +7,10 @@ import java.nio.ByteBuffer;
  * What one transfer needs in addition to its data.
  *
  * @param address of {@link #BYTES} of registered memory
+ * @param marks the address of {@link Cards#MOST_AT_ONCE} bytes that are not 0, which nobody changes
  * @param key the local key of that memory
  * @param owner keeps that memory from being freed
  */
-record Workspace(Batch batch, long address, int key, ByteBuffer owner) {
+record Workspace(Batch batch, long address, long marks, int key, ByteBuffer owner) {
   static final int BYTES = 128;
 }

@@ -3,6 +3,7 @@ package io.regionfs.dataserver;
 import io.regionfs.cache.CacheCalls;
 import io.regionfs.data.AppendQuery;
 import io.regionfs.data.ChangedBytes;
+import io.regionfs.data.Changes;
 import io.regionfs.data.Extension;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.PageDigest;
@@ -13,6 +14,7 @@ import io.regionfs.meta.Messages;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Block;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -44,7 +46,6 @@ import io.regionfs.rpc.RpcResponder;
 import io.regionfs.store.AppendLock;
 import io.regionfs.store.AppendLog;
 import io.regionfs.store.BackupReplicas;
-import io.regionfs.store.ExtentSet;
 import io.regionfs.store.KeyRequest;
 import io.regionfs.store.LayoutFence;
 import io.regionfs.store.LentMemory;
@@ -61,6 +62,7 @@ import io.regionfs.verbs.Access;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -172,16 +174,17 @@ final class DataCalls {
   /**
    * @param caller the calling host, if it says who it is
    * @param access the most that its keys may permit
+   * @param hasEnded as {@link RpcResponder#connectionEnd}
    */
-  Reply answer(HomeCall call, NodeId caller, Access access) {
+  Reply answer(HomeCall call, NodeId caller, Access access, BooleanSupplier hasEnded) {
     LentRegion region =
         dependsOnLayout(call) ? memory.findOrNull(new InodeId(call.getInode())) : null;
     if (region == null) {
-      return answerUnfenced(call, caller, access);
+      return answerUnfenced(call, caller, access, hasEnded);
     }
     LayoutFence.Operations entered = region.layoutFence().enter(call.getLayoutVersion());
     try {
-      return answerUnfenced(call, caller, access);
+      return answerUnfenced(call, caller, access, hasEnded);
     } finally {
       entered.leave();
     }
@@ -202,7 +205,8 @@ final class DataCalls {
     return call.hasLayoutVersion() && !call.hasCommitAppend() && !call.hasReturnWriteLease();
   }
 
-  private Reply answerUnfenced(HomeCall call, NodeId caller, Access access) {
+  private Reply answerUnfenced(
+      HomeCall call, NodeId caller, Access access, BooleanSupplier hasEnded) {
     boolean readOnly = access != Access.REMOTE_WRITE;
 
     InodeId inode = new InodeId(call.getInode());
@@ -213,8 +217,8 @@ final class DataCalls {
         long version = call.hasLayoutVersion() ? call.getLayoutVersion() : Regions.ANY_LAYOUT;
         LentRegion region = mayBeNew ? memory.findOrMake(inode, version) : find(call);
         region.changes().requireHome(); // a process that was stopped has not marked its slots yet
-        if (!readOnly && !call.getAttach().getStampsWrites()) {
-          region.slot().onSilentWriter();
+        if (!readOnly) {
+          region.slot().tracker().onAttached(hasEnded, call.getAttach().getMarksCards());
         }
         boolean swaps = !readOnly && region.lentSlot().attach(call.getAttach().getHasAtomics());
         return HomeReplies.attached(
@@ -324,6 +328,13 @@ final class DataCalls {
       }
       case DIGESTS -> {
         return digests(region, call.getDigests());
+      }
+      case CARDS -> {
+        for (Changes.Range written : Changes.rangesOf(call.getCards())) {
+          OffsetChecks.checkAllocation(written.from(), written.to() - written.from());
+          region.lentSlot().onWritten(written.from(), written.to());
+        }
+        return HomeReplies.cards(memory.cardsOf(region));
       }
       case SEEK -> {
         long offset = call.getSeek().getOffset();

@@ -331,7 +331,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       }
       return ReplicationCalls.answers(call)
           ? replicationCalls.answer(call)
-          : calls.answer(call, new NodeId(request.getNode()), access);
+          : calls.answer(call, new NodeId(request.getNode()), access, responder.connectionEnd());
     } catch (RuntimeException e) {
       return failure(call, e);
     }

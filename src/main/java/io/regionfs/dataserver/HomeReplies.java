@@ -1,6 +1,7 @@
 package io.regionfs.dataserver;
 
 import com.google.errorprone.annotations.CheckReturnValue;
+import io.regionfs.data.Cards;
 import io.regionfs.data.Changes;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.FsException;
@@ -11,7 +12,6 @@ import io.regionfs.proto.AllowancesChecked;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.Attached;
 import io.regionfs.proto.CacheReply;
-import io.regionfs.proto.ChangedRanges;
 import io.regionfs.proto.CopiesChecked;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.Exposures;
@@ -38,6 +38,7 @@ import io.regionfs.store.SlotTable;
 import io.regionfs.store.Staging;
 import java.util.BitSet;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The answers of a home as messages. */
 @CheckReturnValue
@@ -72,6 +73,7 @@ final class HomeReplies {
             .setGeneration(generation)
             .setRegion(region.id())
             .setTakesMasks(true)
+            .setHasCards(true)
             .setStat(Messages.settle(inode, region.stat()))
             .setSizeSwap(swaps ? SizeSwap.SIZE_SWAP_ONE_SIDED : SizeSwap.SIZE_SWAP_BY_CALL)
             .build();
@@ -105,13 +107,20 @@ final class HomeReplies {
   static Reply stat(LentRegion region, InodeId inode, long changesSince) {
     boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
     HomeReply.Builder stat = HomeReply.newBuilder().setStat(Messages.settle(inode, region.stat()));
-    Changes changes = region.changesSince(changesSince);
-    changes.version().forEach(stat::setVersion);
+    Changes changes = changesSince == 0 ? Changes.UNKNOWN : region.changesSince(changesSince);
+    changes.version().forEach(version -> stat.setVersion(version).setLogsAllWrites(true));
     if (changes.ranges() != null) {
-      ChangedRanges.Builder changed = stat.getChangedBuilder();
-      changes.ranges().forEach(range -> changed.addBounds(range.from()).addBounds(range.to()));
+      stat.setChanged(Changes.message(changes.ranges()));
     }
     return reply(stat.setDirect(direct).setStatSizeWord(region.slot().sizeWord().get()));
+  }
+
+  static Reply cards(@Nullable Cards cards) {
+    HomeReply.Builder home = HomeReply.newBuilder();
+    if (cards != null) {
+      home.getCardsBuilder().setAddress(cards.address()).setKey(cards.key());
+    }
+    return reply(home);
   }
 
   static Reply digests(BitSet pages, long[] digests) {

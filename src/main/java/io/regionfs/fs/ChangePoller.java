@@ -1,29 +1,19 @@
 package io.regionfs.fs;
 
-import io.regionfs.data.Changes;
-import io.regionfs.data.Changes.Range;
 import io.regionfs.data.Region;
-import io.regionfs.data.Regions;
 import io.regionfs.fs.pages.InodePages;
-import io.regionfs.fs.pages.InodePages.Doubt;
-import io.regionfs.fs.pages.InodePages.Update;
-import io.regionfs.fs.pages.OutdatedPages;
+import io.regionfs.fs.pages.PageUpdate;
+import io.regionfs.fs.pages.PageUpdate.Unlogged;
+import io.regionfs.fs.pages.PageUpdate.When;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.RegionStat;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,9 +22,9 @@ import org.slf4j.LoggerFactory;
  * mappings, and those of sendfile(2) and splice(2).
  *
  * <p>While the kernel keeps pages of a file without a lease, a thread reads the file's size and
- * times at {@linkplain PagePauses intervals}, one-sided. If they have changed, the kernel drops the
- * {@link OutdatedPages}. These are looked for in the ranges that the home has written, or
- * everywhere after a change that the home does not know.
+ * times at {@linkplain PagePauses intervals}, one-sided. If they have changed, it runs a {@link
+ * PageUpdate}. A large mapping gets its first one early, also under a lease, because the first
+ * update compares all pages.
  *
  * <p>Size and times do not show stores by passthrough at the home. With {@link Coherence#NOTIFY},
  * such a file counts as changed at every poll. Thread-safe, without locks.
@@ -45,23 +35,17 @@ final class ChangePoller implements AutoCloseable {
   /** Time until a home that did not answer is asked again. */
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
-  /** About what it costs a program to fetch dropped pages again. */
-  private static final long FAULT_NANOS_PER_BYTE = 1;
-
-  /** By then the one-sided writes have ended that share the times of an earlier one. */
-  private static final long DOUBT_NANOS = PagePauses.SHORTEST.toNanos() / 2;
-
-  /** Fewer pages are read again sooner than they are compared. */
-  private static final long MANY_BYTES = 1 << 20;
+  /** No more than one page fault fetches. They are read again sooner than they are compared. */
+  static final long FEW_BYTES = 128 << 10;
 
   private static final int THREADS = 16;
 
-  private final Environment environment;
   private final Metadata metadata;
-  private final Regions regions;
+  private final PageUpdate update;
   private final OpenInodes inodes;
   private final Coherence coherence;
   private final Predicate<InodeId> isCurrent;
+  private final Predicate<InodeId> isMapped;
   private final Map<InodePages, Watched> watched = new ConcurrentHashMap<>();
   private final Workers workers;
   private final SharedRuns<InodePages> updates;
@@ -80,17 +64,19 @@ final class ChangePoller implements AutoCloseable {
 
   /**
    * @param isCurrent see {@link FileSystem.ForgetListener#hasCurrentPages}
+   * @param isMapped see {@link FileSystem.ForgetListener#isMapped}
    */
   ChangePoller(
       Environment environment,
       Metadata metadata,
-      Regions regions,
+      PageUpdate update,
       OpenInodes inodes,
       Coherence coherence,
-      Predicate<InodeId> isCurrent) {
-    this.environment = environment;
+      Predicate<InodeId> isCurrent,
+      Predicate<InodeId> isMapped) {
+    this.isMapped = isMapped;
     this.metadata = metadata;
-    this.regions = regions;
+    this.update = update;
     this.inodes = inodes;
     this.coherence = coherence;
     this.isCurrent = isCurrent;
@@ -100,9 +86,16 @@ final class ChangePoller implements AutoCloseable {
 
   /** The kernel is about to get pages of this file. */
   void onGiven(InodePages pages) {
-    if (!watched.containsKey(pages) && mayChange(pages.inode())) {
+    if (!watched.containsKey(pages) && (mayChange(pages.inode()) || needsFirstUpdate(pages))) {
       onUnleased(pages);
     }
+  }
+
+  private boolean needsFirstUpdate(InodePages pages) {
+    return !pages.wasUpdated()
+        && followsMany(pages)
+        && isMapped.test(pages.inode())
+        && !pages.hasEarlierPages();
   }
 
   /** Other hosts may change the file from now on. Does not wait. */
@@ -129,23 +122,25 @@ final class ChangePoller implements AutoCloseable {
     return watched.containsKey(pages);
   }
 
-  /** See {@link FileSystem#followsManyPages}. */
-  boolean followsMany(InodePages pages) {
-    return coherence == Coherence.OPEN && pages.mayBeKept() && pages.keptBytes() >= MANY_BYTES;
+  static boolean areMany(InodePages pages) {
+    return pages.mayBeKept() && pages.keptBytes() > FEW_BYTES;
   }
 
-  /** See {@link FileSystem#tryDropOutdatedPages}. */
+  /** See {@link KeptPages#areFollowed}. */
+  boolean followsMany(InodePages pages) {
+    return coherence == Coherence.OPEN && areMany(pages);
+  }
+
+  /** See {@link KeptPages#tryFollowTimes}. */
   boolean tryUpdateNow(InodePages pages) {
     boolean watching = pages.mayBeKept() && isWatching(pages);
     boolean followed =
-        pages.lastUpdate() == null
-            ? watching && followsMany(pages)
-            : watching || followsMany(pages);
+        pages.wasUpdated() ? watching || followsMany(pages) : watching && followsMany(pages);
     if (followed) {
       updates.run(
           pages,
           () -> {
-            long unused = update(pages, false);
+            long unused = update(pages, When.CHANGED);
           });
     }
     return followed;
@@ -163,13 +158,21 @@ final class ChangePoller implements AutoCloseable {
       watched.remove(one.pages);
       return;
     }
+    if (!inodes.isOpen(inode)) { // the next open drops the pages, or updates them
+      watched.remove(one.pages);
+      if (inodes.isOpen(inode)) {
+        onUnleased(one.pages);
+      }
+      return;
+    }
     Duration pause = PAUSE;
     try {
       one.recalled = false;
       boolean last = !mayChange(inode);
-      boolean needed = one.pages.mayBeKept() && !isCurrent.test(inode);
-      long workNanos = needed ? update(one.pages, true) : 0;
-      if ((!needed || (last && doubtsOf(one.pages.lastUpdate()).isEmpty())) && tryEnd(one)) {
+      boolean needed =
+          (one.pages.mayBeKept() && !isCurrent.test(inode)) || needsFirstUpdate(one.pages);
+      long workNanos = needed ? update(one.pages, When.POLLED) : 0;
+      if ((!needed || (last && !one.pages.isSettling())) && tryEnd(one)) {
         return;
       }
       pause =
@@ -193,16 +196,8 @@ final class ChangePoller implements AutoCloseable {
     return ended;
   }
 
-  private static List<Doubt> doubtsOf(@Nullable Update update) {
-    return update == null ? List.of() : update.doubts();
-  }
-
-  /**
-   * Returns what the update costs, in nanoseconds. If two run at once, either result is true.
-   *
-   * @param polls false: only a change of the size or the times counts
-   */
-  private long update(InodePages pages, boolean polls) {
+  /** Returns what the update costs, in nanoseconds. */
+  private long update(InodePages pages, When when) {
     try (var hold = inodes.pin(pages.inode())) {
       if (hold == null) {
         // The pages came without the region, as those of a small file do.
@@ -210,56 +205,12 @@ final class ChangePoller implements AutoCloseable {
         return 0;
       }
       Region region = hold.inode().region();
-      Update last = pages.lastUpdate();
-      List<RegionStat> now = region.statOfEachPart();
-      boolean changed =
-          last == null
-              || !now.equals(last.parts())
-              || (polls && coherence == Coherence.NOTIFY && region.isPassedThroughAtHome());
-      List<Doubt> doubts = new ArrayList<>();
-      Set<Range> ranges = new LinkedHashSet<>();
-      for (Doubt doubt : doubtsOf(last)) {
-        boolean unused =
-            environment.nanos() - doubt.noticedNanos() < DOUBT_NANOS
-                ? doubts.add(doubt)
-                : ranges.add(doubt.range());
+      if (coherence != Coherence.NOTIFY) {
+        return update.run(pages, region, when, Unlogged.COMPARE);
       }
-      if (!changed && (!polls || ranges.isEmpty())) {
-        return 0;
-      }
-      List<Long> version = last == null ? List.of() : last.version();
-      if (changed) {
-        Changes changes = region.changesSince(version);
-        version = changes.version();
-        for (Range range : Objects.requireNonNullElse(changes.ranges(), List.of(Range.ALL))) {
-          ranges.add(range);
-          doubts.add(new Doubt(range, environment.nanos()));
-        }
-      }
-      for (Range write : pages.writesInProgress(ranges)) {
-        doubts.add(new Doubt(write, environment.nanos()));
-      }
-      Update next = new Update(now, version, doubts);
-      if (last != null && last.size() != next.size()) {
-        pages.dropStale(List.of(new Range(Math.min(last.size(), next.size()), Long.MAX_VALUE)));
-      }
-      long workNanos = dropOutdated(pages, region, ranges);
-      pages.onUpdated(next);
-      return workNanos;
+      boolean unseen = when == When.POLLED && region.isPassedThroughAtHome();
+      return update.run(pages, region, unseen ? When.ALWAYS : when, Unlogged.DROP);
     }
-  }
-
-  private long dropOutdated(InodePages pages, Region region, Set<Range> ranges) {
-    if (coherence == Coherence.NOTIFY && !ranges.isEmpty()) {
-      pages.dropStale(List.of(Range.ALL));
-      return 0;
-    }
-    long start = environment.nanos();
-    long droppedBytes = 0;
-    for (Range range : ranges.contains(Range.ALL) ? Set.of(Range.ALL) : ranges) {
-      droppedBytes += OutdatedPages.drop(pages, range, region, regions);
-    }
-    return environment.nanos() - start + droppedBytes * FAULT_NANOS_PER_BYTE;
   }
 
   @Override

@@ -56,12 +56,12 @@ final class FileLocks {
 
   private volatile boolean closing;
 
-  /** Has the kernel write back and drop a file's mapped pages, when a lock is taken or released. */
+  /** Brings a file's mapped pages up to date, when a lock is taken or released. */
   interface PageRefresh {
     /**
-     * @param always also if locks leave the pages of this file or mount alone
+     * @param dropsAll no page stays, even if locks leave the pages of this file or mount alone
      */
-    void refresh(InodeId inode, boolean always);
+    void refresh(InodeId inode, boolean dropsAll);
   }
 
   FileLocks(

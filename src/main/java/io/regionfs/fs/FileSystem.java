@@ -216,23 +216,8 @@ public interface FileSystem {
   /** A buffer for reads and writes; the caller closes it. */
   TransferBuffer newBuffer(int bytes);
 
-  /** The kernel may zero these bytes in its pages, and drops those later. Does not wait. */
-  default void onPagesMayBeZeroed(InodeId inode, long from, long to) {}
-
-  /** The kernel is about to drop all pages of the file. Does not wait. */
-  default void onDroppingAllPages(InodeId inode) {}
-
-  /** Whether the kernel has many pages of the file, and drops each soon after it is outdated. */
-  default boolean followsManyPages(InodeId inode) {
-    return false;
-  }
-
-  /**
-   * Has the kernel drop the pages that are older than the file's times, and keep the others. Waits
-   * as {@link ForgetListener#dropPages} does. Returns false if the kernel had better drop all.
-   */
-  default boolean tryDropOutdatedPages(InodeId inode) {
-    return false;
+  default KeptPages keptPages() {
+    return KeptPages.NONE;
   }
 
   /**
@@ -307,6 +292,11 @@ public interface FileSystem {
      * file since they were read, and no program can have stored into them.
      */
     default boolean needsRefresh(InodeId inode) {
+      return true;
+    }
+
+    /** Whether the file's pages are known to serve a mapping. Does not wait. */
+    default boolean isMapped(InodeId inode) {
       return true;
     }
 

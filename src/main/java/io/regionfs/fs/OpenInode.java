@@ -61,6 +61,10 @@ final class OpenInode {
   @GuardedBy("lock")
   private int writes;
 
+  /** The local opens that can read and write, through which programs can change pages. */
+  @GuardedBy("lock")
+  private int storers;
+
   @GuardedBy("lock")
   private boolean retired;
 
@@ -242,7 +246,6 @@ final class OpenInode {
       if (opens > 0) {
         opens--;
         writes -= write ? 1 : 0;
-        onWritersChanged();
       }
       endIfLast();
     } finally {
@@ -274,7 +277,8 @@ final class OpenInode {
     try {
       opens = 0;
       writes = 0;
-      onWritersChanged();
+      storers = Math.min(1, storers);
+      removeStorer();
       endIfLast();
       return settle();
     } finally {
@@ -590,13 +594,28 @@ final class OpenInode {
   private void count(boolean write) {
     opens++;
     writes += write ? 1 : 0;
-    onWritersChanged();
   }
 
-  @GuardedBy("lock")
-  private void onWritersChanged() {
-    if (writes > 0 || pages.get() != null) {
-      pages().writable(writes > 0);
+  /** A local open can read and write. {@link #removeStorer} comes before it leaves. */
+  void addStorer() {
+    lock.lock();
+    try {
+      if (storers++ == 0) {
+        pages().beginStores();
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  void removeStorer() {
+    lock.lock();
+    try {
+      if (storers > 0 && --storers == 0) {
+        pages().endStores(opens > 1 && ChangePoller.areMany(pages()));
+      }
+    } finally {
+      lock.unlock();
     }
   }
 

@@ -503,6 +503,9 @@ final class OpenInodes implements AutoCloseable {
     /** The open is for reading too, so a program can map the file through it. */
     void mayBeMapped() {
       mappable = true;
+      if (write) {
+        inode.addStorer();
+      }
     }
 
     /**
@@ -532,6 +535,9 @@ final class OpenInodes implements AutoCloseable {
         return;
       }
       onDescriptorClosed();
+      if (write && mappable) {
+        inode.removeStorer();
+      }
       if (maySurvive()) {
         survivors.keep(inode);
       } else {

@@ -87,8 +87,10 @@ final class RegionFile implements OpenFile {
   public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
     checkRead(offset, length);
     if (mayBeSmall()
-        && hold.inode().pages().giveWithoutTwins()
-        && small.read(offset, length, staging, sink, true)) {
+        && hold.inode()
+            .pages()
+            .tryReadUnrecorded(
+                offset, length, () -> small.read(offset, length, staging, sink, true))) {
       return;
     }
     Region region = regionIfWritten();
@@ -206,16 +208,17 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void writePages(long offset, TransferBuffer source, int position, int length) {
-    requireWritable();
-    OffsetChecks.checkWrite(offset, length);
-    if (length == 0) {
-      return;
-    }
     try {
-      Region region = hold.inode().region();
-      hold.inode().room().beforeWriteBack(region);
-      locks.writePages(() -> hold.inode().pages().write(region, offset, source, position, length));
+      requireWritable();
+      OffsetChecks.checkWrite(offset, length);
+      if (length > 0) {
+        Region region = hold.inode().region();
+        hold.inode().room().beforeWriteBack(region);
+        locks.writePages(
+            () -> hold.inode().pages().write(region, offset, source, position, length));
+      }
     } catch (FsException e) {
+      hold.inode().pages().onStoresRefused();
       throw explained(e);
     }
   }

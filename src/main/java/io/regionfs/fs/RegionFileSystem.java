@@ -42,9 +42,6 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private static final int SYMLINK_MODE = 0777;
   private static final byte[] CAPABILITY = "security.capability".getBytes(StandardCharsets.UTF_8);
 
-  /** A file's first write-back costs more than a drop, so it is for files with many locks. */
-  private static final int LOCKS_THAT_DROP = 4;
-
   private final Environment environment;
   private final Metadata metadata;
   private final EvictionCalls evictions;
@@ -64,7 +61,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private final Coherence coherence;
   private final ExportedFiles exporters;
   private final SealedFile.Host sealedFiles;
-  private final ChangePoller poller;
+  private final PageCoherence keptPages;
   private final BorrowedFiles borrowed;
   private final MappedStores stores;
   private final Lifetime lifetime;
@@ -104,8 +101,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.inodes =
         new OpenInodes(environment, metadata, regions, policy, evictor, options.accessTimes());
     this.emptyFiles = new EmptyFiles(inodes, regions);
-    this.poller =
-        new ChangePoller(environment, metadata, regions, inodes, coherence, this::hasCurrentPages);
+    this.keptPages = new PageCoherence(environment, metadata, regions, inodes, self, coherence);
     this.borrowed = new BorrowedFiles(environment, metadata, regions, inodes, self);
     this.stores = new MappedStores(environment, inodes, evictor);
     evictor.onPagesGiven(this::onPagesGiven);
@@ -354,31 +350,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   @Override
-  public void onPagesMayBeZeroed(InodeId inode, long from, long to) {
-    InodePages pages = inodes.pages(inode);
-    if (pages != null) {
-      pages.mayBeZeroed(from, to);
-    }
-  }
-
-  @Override
-  public void onDroppingAllPages(InodeId inode) {
-    InodePages pages = inodes.pages(inode);
-    if (pages != null) {
-      pages.forgetDigests();
-    }
-  }
-
-  @Override
-  public boolean followsManyPages(InodeId inode) {
-    InodePages pages = inodes.pages(inode);
-    return pages != null && poller.followsMany(pages);
-  }
-
-  @Override
-  public boolean tryDropOutdatedPages(InodeId inode) {
-    InodePages pages = inodes.pages(inode);
-    return pages != null && poller.tryUpdateNow(pages);
+  public KeptPages keptPages() {
+    return keptPages;
   }
 
   /** What keeps the twins of mapped pages. */
@@ -412,11 +385,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   /**
    * Whether the kernel may keep its pages of mappings when the file is opened. Pages that it got
-   * while nobody had the file open for writing have no twins, so the first writer drops them.
+   * while nobody could change them have no twins, so the first open that can drops them.
    */
   private boolean keepsPages(InodeId inode, OpenFlags flags) {
     InodePages pages = coherence == Coherence.NONE ? inodes.pages(inode) : null;
-    return pages != null && (pages.isWritable() || !flags.write());
+    return pages != null && (pages.isWritable() || !flags.write() || !flags.read());
   }
 
   private OpenFile file(OpenInodes.Hold hold, OpenFlags flags, boolean keepsPages, Caller caller) {
@@ -434,30 +407,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   private FileLocks newLocks(InodeId inode) {
-    return new FileLocks(environment, inode, metadata, regions, locks, this::refreshAtLock, lease);
-  }
-
-  /**
-   * Refreshes mappings when a lock is taken or released. Then the owner of a lock sees what others
-   * wrote under the lock before, and others see what the owner stored. This refreshes the whole
-   * file, because a lock may protect data anywhere in it.
-   */
-  private void refreshAtLock(InodeId inode, boolean always) {
-    InodePages pages = inodes.pages(inode);
-    // Without a lease, the drop is also for the size.
-    boolean nothingKept = pages == null || (!pages.mayBeKept() && leasedNanos(inode) > 0);
-    if (!always
-        && (coherence == Coherence.NONE
-            || nothingKept
-            || tryDeferRefresh(inode)
-            || !needsRefresh(inode))) {
-      return;
-    }
-    if (!always && pages != null && hasCurrentPages(inode) && pages.countLock() > LOCKS_THAT_DROP) {
-      evictor.writeBack(pages);
-    } else {
-      refresh(inode);
-    }
+    return new FileLocks(environment, inode, metadata, regions, locks, keptPages::atLock, lease);
   }
 
   /**
@@ -470,24 +420,6 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     return stores.onBorrowed(files, opening);
   }
 
-  /**
-   * Locks leave the pages of a file alone that no other host has open or stores. Such a host must
-   * attach the region before it reads, and that waits for the write-back.
-   */
-  private boolean tryDeferRefresh(InodeId inode) {
-    InodePages pages = inodes.pages(inode);
-    if (pages == null || !pages.isWritable() || !metadata.isDelegated(inode)) {
-      return false;
-    }
-    Attributes file = metadata.leasedAttributes(inode);
-    return file != null
-        && file.home().equals(self)
-        && file.layout().wanted() == 1
-        && !file.layout().hasSeveralParts()
-        && !poller.isWatching(pages)
-        && pages.tryDeferWriteBack();
-  }
-
   /** Another host attaches the file's region. The result completes when it may read. */
   public CompletableFuture<Void> onAttaching(InodeId inode) {
     InodePages pages = inodes.pages(inode);
@@ -498,7 +430,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   private void onPagesGiven(InodePages pages) {
-    poller.onGiven(pages);
+    keptPages.poller().onGiven(pages);
     stores.follow(pages);
   }
 
@@ -506,32 +438,18 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private void onUnleased(InodeId inode) {
     InodePages pages = inodes.pages(inode);
     if (pages != null) {
-      poller.onUnleased(pages);
+      keptPages.poller().onUnleased(pages);
       borrowed.onUnleased(inode);
       var unused = stores.writeBackDeferred(pages); // the file may be getting copies
     }
   }
 
-  private boolean hasCurrentPages(InodeId inode) {
-    ForgetListener listener = forgetListener;
-    return listener != null && listener.hasCurrentPages(inode);
-  }
-
-  private boolean needsRefresh(InodeId inode) {
-    ForgetListener listener = forgetListener;
-    return listener == null || listener.needsRefresh(inode);
-  }
-
   /**
-   * Has the kernel write back and drop the pages that it keeps of a file for mappings. The handlers
+   * Has the kernel write back the changed pages of a file, and drop the outdated ones. The handlers
    * of reads and writes must not call this: see {@link ForgetListener#dropPages}.
    */
   public void refresh(InodeId inode) {
-    InodePages pages = inodes.pages(inode);
-    ForgetListener listener = forgetListener;
-    if (pages != null && listener != null) {
-      pages.drop(listener);
-    }
+    keptPages.refresh(inode);
   }
 
   @Override
@@ -756,6 +674,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   public void onForget(ForgetListener listener) {
     forgetListener = listener;
     evictor.kernel(listener);
+    keptPages.kernel(listener);
   }
 
   /** Tells the open files, then the listener. */
@@ -859,7 +778,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void close() {
     exporters.close();
-    poller.close();
+    keptPages.close();
     borrowed.close();
     stores.close();
     evictor.close();

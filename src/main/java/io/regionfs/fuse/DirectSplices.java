@@ -86,6 +86,13 @@ final class DirectSplices implements AutoCloseable {
      */
     private volatile boolean maybeMapped;
 
+    /**
+     * @param cached whether read(2) takes pages too, so that an untraced thread proves nothing
+     */
+    boolean areMapped(boolean cached) {
+      return cached ? mapped : maybeMapped;
+    }
+
     /** Whether no mapping needs the last pages. They may be for posix_fadvise(2), for example. */
     boolean areUnmapped() {
       return !maybeMapped;

@@ -4,6 +4,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
+import io.regionfs.fuse.cache.notices.PageRetrievals;
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.Request;
@@ -49,6 +50,7 @@ final class Dispatcher implements AutoCloseable {
   private final PathWalks walks;
   private final MountRecords records;
   private final ResentRequests resent;
+  private final PageRetrievals retrievals;
   private final @Nullable RootSquash rootSquash;
   private final ChangeFence changes = new ChangeFence();
 
@@ -65,6 +67,7 @@ final class Dispatcher implements AutoCloseable {
       boolean squashRoot,
       MountRecords records) {
     this.records = records;
+    this.retrievals = caches.retrievals();
     this.fileSystem = fileSystem;
     this.rootSquash =
         squashRoot
@@ -130,6 +133,10 @@ final class Dispatcher implements AutoCloseable {
     }
     int opcode = in.opcode();
     out.begin(in.unique());
+    if (opcode == Opcode.NOTIFY_REPLY) {
+      retrievals.onReply(in);
+      return;
+    }
     RequestProgress.Change change = ResentRequests.changeOf(in);
     boolean suspect = in.isResent() && opcode != Opcode.SETLKW; // which may wait for ever
     if (suspect) {
@@ -262,7 +269,10 @@ final class Dispatcher implements AutoCloseable {
   }
 
   private static boolean wantsReply(int opcode) {
-    return opcode != Opcode.FORGET && opcode != Opcode.BATCH_FORGET && opcode != Opcode.INTERRUPT;
+    return switch (opcode) {
+      case Opcode.FORGET, Opcode.BATCH_FORGET, Opcode.INTERRUPT, Opcode.NOTIFY_REPLY -> false;
+      default -> true;
+    };
   }
 
   private void dispatch(int opcode, Request in, Reply out) {

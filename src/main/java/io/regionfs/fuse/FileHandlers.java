@@ -249,7 +249,7 @@ final class FileHandlers implements AutoCloseable {
       int inheritedId = passThrough.join(inode);
       boolean passed = backing != null || inheritedId != PassThrough.NONE;
       if (passed) {
-        caches.pageCache().revoke(inode); // the kernel changes it without a request
+        caches.pageCache().onPassedThrough(inode);
       }
       return new Opened(
           inode,
@@ -389,6 +389,9 @@ final class FileHandlers implements AutoCloseable {
       if (opened.cache == null) {
         file.readPages(offset, length, out.staging(), out);
       } else {
+        if (opened.pages.areMapped(opened.cache.isCached())) {
+          opened.cache.onMapped();
+        }
         opened.cache.readPages(new PageRequest(offset, length, in.thread(), in.number()), out);
         if (opened.pages.areUnmapped()) {
           opened.cache.dropLater();
@@ -435,6 +438,9 @@ final class FileHandlers implements AutoCloseable {
 
   /** Pages are written back to their own offset, even if the file was opened with O_APPEND. */
   private static void writePages(Request in, Opened opened, long offset, int length) {
+    if (opened.cache != null) {
+      opened.cache.onStores();
+    }
     try {
       opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
     } catch (FsException e) {

@@ -1,6 +1,7 @@
 package io.regionfs.rpc;
 
 import io.regionfs.proto.Reply;
+import java.util.function.BooleanSupplier;
 
 /** Sends the reply to one request. */
 @FunctionalInterface
@@ -34,5 +35,13 @@ public interface RpcResponder {
    */
   default boolean isFenced() {
     return false;
+  }
+
+  /**
+   * Tells whether that connection has ended, and no transfer can arrive over it any more. The
+   * result may outlive the request, and is equal for all requests of one connection.
+   */
+  default BooleanSupplier connectionEnd() {
+    return () -> false;
   }
 }

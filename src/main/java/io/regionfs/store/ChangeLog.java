@@ -1,17 +1,15 @@
 package io.regionfs.store;
 
 import io.regionfs.data.Changes.Range;
+import io.regionfs.data.Region;
 import io.regionfs.model.Block;
+import io.regionfs.model.ExtentSet;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Counts the changes of a region other than appends, and has the ranges of the latest ones. Hosts
- * with mappings ask for them. Guarded by the monitor of the {@link RegionSlot}.
- */
+/** Counts changes, and has the ranges of the latest ones. Not for several threads. */
 final class ChangeLog {
   /** The answer must fit a message. */
   private static final int MOST_RANGES = 1024;
@@ -21,13 +19,26 @@ final class ChangeLog {
 
   private long count;
 
-  long count() {
+  /** Until somebody knows the count, the newest range may grow. */
+  private boolean countTaken;
+
+  long takeCount() {
+    countTaken = true;
     return count;
   }
 
   void add(long from, long to) {
-    count++;
-    latest.addFirst(new Range(from, to));
+    Range blocks =
+        new Range(
+            from & -Block.BYTES, (Math.min(to, Region.MAX_SIZE) + Block.BYTES - 1) & -Block.BYTES);
+    Range newest = countTaken ? null : latest.peekFirst();
+    if (newest != null && newest.from() <= blocks.to() && blocks.from() <= newest.to()) {
+      latest.addFirst(blocks.spanWith(latest.removeFirst()));
+    } else if (from < to) {
+      count++;
+      countTaken = false;
+      latest.addFirst(blocks);
+    }
     if (latest.size() > MOST_RANGES) {
       latest.removeLast();
     }
@@ -45,13 +56,7 @@ final class ChangeLog {
       return null;
     }
     ExtentSet blocks = new ExtentSet();
-    latest.stream()
-        .limit(count - earlier)
-        .forEach(
-            one ->
-                blocks.add(one.from() & -Block.BYTES, (one.to() + Block.BYTES - 1) & -Block.BYTES));
-    List<Range> ranges = new ArrayList<>();
-    blocks.forEach(0, Long.MAX_VALUE, (from, to) -> ranges.add(new Range(from, to)));
-    return ranges;
+    latest.stream().limit(count - earlier).forEach(one -> blocks.add(one.from(), one.to()));
+    return Range.listOf(blocks);
   }
 }

@@ -1,6 +1,7 @@
 package io.regionfs.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.RegisteredMemory;
 import java.util.function.BooleanSupplier;

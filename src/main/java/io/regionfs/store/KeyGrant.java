@@ -2,6 +2,7 @@ package io.regionfs.store;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.store.Exposure.Shape;

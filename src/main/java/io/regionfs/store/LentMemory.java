@@ -2,6 +2,7 @@ package io.regionfs.store;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.ByteCounts;
+import io.regionfs.data.Cards;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.data.Slot;
@@ -72,6 +73,7 @@ public final class LentMemory implements Regions {
   private final RegionContext host;
   private final LoopbackAtomics loopback;
   private final Staging staging;
+  private final CardTables cardTables;
   private volatile Consumer<InodeId> whenRemoved = inode -> {};
   private final IntFunction<TransferBuffer> buffers;
 
@@ -145,11 +147,17 @@ public final class LentMemory implements Regions {
     this.loopback = host.loopback();
     this.spare = spare;
     this.staging = new Staging(environment, fabric, Access.REMOTE_WRITE);
+    this.cardTables = new CardTables(fabric);
     this.buffers = buffers;
     this.generation = environment.random().nextLong();
     this.hugePages = new HugePageMaker(host, regions.values());
     this.held = new BackupReplicas(slots, host, inode -> whenRemoved.accept(inode));
     this.cleaners = new CleanerWatch(this, slots);
+  }
+
+  /** As {@link ChangeTracker#cards}. */
+  public @Nullable Cards cardsOf(LentRegion region) {
+    return region.slot().tracker().cards(cardTables);
   }
 
   public Environment environment() {
@@ -940,6 +948,7 @@ public final class LentMemory implements Regions {
     regions.clear();
     loopback.close();
     staging.close();
+    cardTables.close();
     host.exposures().close();
     host.pieces().close();
     slots.close();

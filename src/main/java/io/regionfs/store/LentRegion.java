@@ -8,6 +8,7 @@ import io.regionfs.data.Region;
 import io.regionfs.data.Slot;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
@@ -130,7 +131,7 @@ public final class LentRegion {
 
   /** See {@link Region#changesSince}. The kernel does not say what it has written. */
   public Changes changesSince(long version) {
-    return slot.isDirect() ? Changes.UNKNOWN : slot.changesSince(id, version);
+    return slot.isDirect() || lentSlot.isDirect() ? Changes.UNKNOWN : slot.follow(id, version);
   }
 
   /** Whether {@link #stat} would wait now. */
@@ -250,7 +251,7 @@ public final class LentRegion {
                 direct.write(offset, length, source);
               } else {
                 memory.write(offset, length, source);
-                lentSlot.touch(offset, offset + length);
+                lentSlot.touch();
                 slot.growTo(offset + length);
               }
               return true;
@@ -357,7 +358,7 @@ public final class LentRegion {
       return -1;
     }
     memory.write(end, length, source);
-    slot.appended(host.environment());
+    lentSlot.touch();
     slot.growTo(end + length);
     return end;
   }

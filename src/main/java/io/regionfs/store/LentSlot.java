@@ -133,6 +133,7 @@ public final class LentSlot {
   /** The caller holds the exclusive lock. */
   void direct(@Nullable PassthroughMode mode) {
     boolean was = isDirect();
+    slot.tracker().addUnknown(); // the kernel does not say what it writes
     direct = mode;
     if (was != isDirect()) {
       host.budget().onDirect(!was);
@@ -177,14 +178,25 @@ public final class LentSlot {
     }
   }
 
-  /** Sets the times to now, after a change of the bytes. The caller holds the region's lock. */
+  /** Sets the times to now. The caller holds the region's lock. */
   void touch() {
     slot.modified(host.environment().timeOfDay());
   }
 
-  /** The same if only this range has changed. */
+  /** The same after a change of these bytes, which is logged. */
   void touch(long from, long to) {
-    slot.written(host.environment(), from, to);
+    slot.tracker().add(from, to); // first, because new times make followers ask
+    touch();
+  }
+
+  /** Another host has written this range one-sided, and has marked no cards. */
+  public void onWritten(long from, long to) {
+    lock.sharedForSlot();
+    try {
+      touch(from, to);
+    } finally {
+      lock.unlockShared();
+    }
   }
 
   /**

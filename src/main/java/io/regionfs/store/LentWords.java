@@ -56,8 +56,11 @@ public final class LentWords {
       if (direct == null) {
         memory.allocate(offset, end);
       }
-      lentSlot.touch();
-      return host.atomics() == Atomics.DEVICE ? changeByDevice(ask, size) : changeHere(ask);
+      try {
+        return host.atomics() == Atomics.DEVICE ? changeByDevice(ask, size) : changeHere(ask);
+      } finally {
+        lentSlot.touch(offset, end);
+      }
     } finally {
       lock.unlockExclusive();
     }

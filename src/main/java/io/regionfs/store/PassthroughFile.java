@@ -4,6 +4,7 @@ import static io.regionfs.store.BackingFiles.failure;
 
 import io.regionfs.data.Regions;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Architecture;

@@ -1,6 +1,7 @@
 package io.regionfs.store;
 
 import io.regionfs.data.Slot;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;

@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.model.ExtentSet;
 import io.regionfs.threads.Environment;
 import org.jspecify.annotations.Nullable;
 

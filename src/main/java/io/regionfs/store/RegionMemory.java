@@ -3,6 +3,7 @@ package io.regionfs.store;
 import io.regionfs.data.MappedBuffer;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.KernelPage;
@@ -325,6 +326,14 @@ final class RegionMemory {
    * fail as in {@link #allocate}. A system call fills them, which spares clearing and mapping them.
    */
   void write(long offset, long length, MemoryBytes.Source source) {
+    try {
+      store(offset, length, source);
+    } finally {
+      slot.tracker().add(offset, offset + length);
+    }
+  }
+
+  private void store(long offset, long length, MemoryBytes.Source source) {
     long end = offset + length;
     if (extents.contains(offset, end)) {
       bytes.write(offset, length, source);

@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FallocateMode;
 
 /**
@@ -100,6 +101,7 @@ public final class RegionShape {
       long old = slot.size();
       if (size < old || (size == old && memory.extents().end() > Pages.up(size))) {
         cut(size);
+        slot.tracker().add(size, Long.MAX_VALUE);
       }
       cleanTo(size);
       slot.growTo(size);
@@ -155,10 +157,12 @@ public final class RegionShape {
         case PUNCH_HOLE -> {
           memory.closeExposures(Pages.up(offset), Pages.down(end));
           memory.free(offset, end);
+          slot.tracker().add(offset, end);
         }
         case ZERO_RANGE, ZERO_RANGE_KEEP_SIZE -> {
           memory.allocate(offset, end); // first, because it can fail
           memory.bytes().zero(offset, end);
+          slot.tracker().add(offset, end);
         }
         case ALLOCATE, ALLOCATE_KEEP_SIZE -> memory.allocate(offset, end);
       }

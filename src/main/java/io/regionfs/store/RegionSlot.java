@@ -8,9 +8,7 @@ import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
-import io.regionfs.threads.Environment;
 import java.time.Instant;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,23 +23,13 @@ public final class RegionSlot {
   /** About what the objects of a region take of the Java heap. */
   private static final int REGION_HEAP_BYTES = 1000;
 
+  /** As the {@link #copyNumber} of a primary. */
+  private static final long FOLLOWED = 1;
+
   private final int index;
   private final long address;
 
-  /** The change time up to which {@link #log} is complete. Both are under the monitor. */
-  private long accountedTime;
-
-  /** Null until somebody asks for the version. */
-  private @Nullable ChangeLog log;
-
-  /**
-   * Whether somebody has asked for ranges. Most regions are never mapped elsewhere, and keep none.
-   */
-  private boolean followed;
-
-  /** Whether a host may write one-sided without setting the times, just after this one has. */
-  private volatile boolean hasSilentWriters;
-
+  private final ChangeTracker tracker = new ChangeTracker();
   private final long remoteAddress;
   private final int remoteKey;
   private final SizeWord sizeWord;
@@ -177,56 +165,16 @@ public final class RegionSlot {
     Memory.putLongVolatile(address + Slot.MTIME, changed(Slot.nanos(now)));
   }
 
-  /** As {@link #modified}, after an append. */
-  synchronized void appended(Environment clock) {
-    boolean unused = tryAccount(clock.timeOfDay());
+  public ChangeTracker tracker() {
+    return tracker;
   }
 
-  /** As {@link #modified}, after a write of this range. */
-  synchronized void written(Environment clock, long from, long to) {
-    if (log == null || !followed || hasSilentWriters) {
-      modified(clock.timeOfDay());
-    } else if (tryAccount(clock.timeOfDay())) {
-      log.add(from, to);
+  /** As {@link ChangeTracker#since}. From now on one-sided writers have to mark cards. */
+  Changes follow(long first, long version) {
+    if (copyNumber() == 0 && Memory.compareAndSwapLong(address + Slot.COPY, 0, FOLLOWED)) {
+      tracker.addUnknown(); // it may have been a backup since it was last followed
     }
-  }
-
-  /** Sets the times. Returns false if the log may lack an earlier change. */
-  private boolean tryAccount(Instant now) {
-    long time = Slot.nanos(now);
-    // With a clock that is behind, two changes may choose the same time.
-    if (time > accountedTime
-        && Memory.compareAndSwapLong(address + Slot.CTIME, accountedTime, time)) {
-      accountedTime = time;
-      Memory.putLongVolatile(address + Slot.MTIME, time);
-      return true;
-    }
-    modified(now);
-    return false;
-  }
-
-  /** A host of 0.7.0 or before has attached, and may write. */
-  public void onSilentWriter() {
-    hasSilentWriters = true;
-  }
-
-  /**
-   * A change time that is not accounted for shows a change of unknown bytes: one-sided, or here.
-   *
-   * @param first the version of the region before any change
-   * @param version an earlier one, or 0
-   */
-  synchronized Changes changesSince(long first, long version) {
-    if (log == null) {
-      log = new ChangeLog();
-    }
-    followed |= version != 0;
-    long time = Memory.getLongVolatile(address + Slot.CTIME);
-    if (time != accountedTime) {
-      log.addUnknown();
-      accountedTime = time;
-    }
-    return new Changes(List.of(first + log.count()), log.since(version - first));
+    return tracker.since(first, version);
   }
 
   /** Sets the modification time to any value, and the change time to now. */

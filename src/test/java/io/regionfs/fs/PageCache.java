@@ -130,7 +130,7 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
 
   /** The kernel learns a size: what is beyond is zeros from now on. */
   synchronized void cut(long size) {
-    node.onPagesMayBeZeroed(inode, size, Long.MAX_VALUE);
+    node.keptPages().onMayBeZeroed(inode, size, Long.MAX_VALUE);
     pages.keySet().removeIf(number -> number * PAGE >= size);
     dirty.removeIf(number -> number * PAGE >= size);
     byte[] last = pages.get(size / PAGE);

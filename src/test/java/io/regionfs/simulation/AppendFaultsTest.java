@@ -2,7 +2,6 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.data.Region;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -140,13 +139,6 @@ class AppendFaultsTest extends WorstMoments {
     return cluster.network.intercept(
         (call, responder, next) ->
             next.handle(call.request(), which.test(call) ? reply -> {} : responder));
-  }
-
-  private void truncate(NodeHost.Node node, InodeId file, long size) {
-    try (Region region =
-        node.core().home().regions().open(file, cluster.consensus.layoutOf(file), false)) {
-      region.truncate(size);
-    }
   }
 
   private void awaitHome(InodeId file, NodeHost host) {

@@ -1,5 +1,6 @@
 package io.regionfs.simulation;
 
+import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class MappedPages implements FileSystem.ForgetListener {
   static final int PAGE = KernelPage.BYTES;
 
-  private final OpenFile file;
+  private OpenFile file;
   private final TransferBuffer buffer;
   private final Lock lock;
   private final Map<Long, byte[]> pages = new TreeMap<>();
@@ -79,6 +80,25 @@ final class MappedPages implements FileSystem.ForgetListener {
       Memory.put(buffer.address(), bytes, 0, PAGE);
       file.writePages(start, buffer, 0, PAGE);
     }
+  }
+
+  @Override
+  public int retrieve(InodeId inode, long offset, int length, ReadSink sink) {
+    byte[] page = pages.get(offset);
+    long copy = Memory.allocate(length);
+    int count = 0;
+    for (; page != null && count < length; page = pages.get(offset + count)) {
+      Memory.put(copy + count, page, 0, PAGE);
+      count += PAGE;
+    }
+    sink.accept(copy, count);
+    Memory.free(copy);
+    return count;
+  }
+
+  /** Faults and write-backs use this descriptor from now on. */
+  void use(OpenFile opened) {
+    file = opened;
   }
 
   @Override

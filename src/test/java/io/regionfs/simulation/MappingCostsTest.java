@@ -232,7 +232,7 @@ class MappingCostsTest extends WorstMoments {
     new Program(third.node()).write(far, 0, Long.BYTES, 7, false);
     Runnable stat =
         () -> {
-          assertThat(mapper.files().tryDropOutdatedPages(file)).isTrue();
+          assertThat(mapper.files().keptPages().tryFollowTimes(file)).isTrue();
           assertThat(mapping.load(0)).isEqualTo(7);
         };
     cluster.inParallel(Collections.nCopies(16, stat));

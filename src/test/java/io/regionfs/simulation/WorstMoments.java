@@ -2,6 +2,7 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.Region;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
@@ -74,5 +75,12 @@ abstract class WorstMoments {
         cluster.network.drop(call -> call.from().equals(host.name) && !call.request().hasHome());
     cluster.pass(Duration.ofSeconds(15));
     return reconnect;
+  }
+
+  void truncate(NodeHost.Node node, InodeId file, long size) {
+    try (Region region =
+        node.core().home().regions().open(file, cluster.consensus.layoutOf(file), false)) {
+      region.truncate(size);
+    }
   }
 }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.data.AnonymousBuffer;
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.Region;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;

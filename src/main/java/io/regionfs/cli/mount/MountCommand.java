@@ -74,7 +74,7 @@ import picocli.CommandLine.Spec;
       "                       by passthrough at the home (notify), or only",
       "                       at 'regionfs refresh' (none)",
       "  twins=SIZE           most memory for copies of pages that programs may",
-      "                       change; default: an eighth of the host's",
+      "                       change; default: half of the host's",
       "  restart              if the process crashes, start another one: programs",
       "                       see a pause; needs Linux 6.9",
       "  volumes              for containers: a full quota gives ENOSPC, and only",

@@ -211,7 +211,7 @@ public record MountFlags(
   /** The room for twins. Their index takes a 150th of it from the heap, and must fit there. */
   public long twinRoom(long hostBytes, long heapBytes) {
     return Math.min(
-        32 * heapBytes, twinBytes != 0 ? twinBytes : Math.max(FsOptions.TWIN_BYTES, hostBytes / 8));
+        32 * heapBytes, twinBytes != 0 ? twinBytes : Math.max(FsOptions.TWIN_BYTES, hostBytes / 2));
   }
 
   private static Duration seconds(String text) {

@@ -10,21 +10,22 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.RegionStat;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collection;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,8 +39,8 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>It never reads and writes the same page at the same time.
  *   <li>It drops pages only when it is told to, or when they are clean.
- *   <li>It drops all pages of a file when the file is opened for writing. So pages that it gets
- *       while nobody has the file open for writing need no twins.
+ *   <li>It changes pages only for a descriptor that can read and write. So pages that it gets
+ *       without one need no twins. The first such open drops them, or runs a {@link PageAdoption}.
  * </ul>
  *
  * <p>A page is <em>recorded</em> if it has a twin, or else a digest ({@link ReadPages}). {@link
@@ -76,6 +77,10 @@ public final class InodePages {
   @GuardedBy("this")
   private final ReadPages digests;
 
+  /** Where the kernel may have unrecorded pages of earlier opens, which this open has kept. */
+  @GuardedBy("this")
+  private ExtentSet earlier = new ExtentSet();
+
   /** The READs in progress, whose pages may not be recorded yet. */
   @GuardedBy("this")
   private final List<Range> reading = new ArrayList<>(0);
@@ -98,10 +103,13 @@ public final class InodePages {
   /** As {@link #keptFrom}, for pages that are not recorded. */
   private final AtomicLong unrecordedFrom = new AtomicLong();
 
+  /** As {@link #givenAt}, for pages with stores that the home has refused. */
+  private final AtomicLong refusedAt = new AtomicLong(-1);
+
   private final AtomicBoolean writtenBack = new AtomicBoolean();
   private final AtomicLong locks = new AtomicLong();
   private final AtomicReference<@Nullable FsException> unreported = new AtomicReference<>();
-  private volatile @Nullable Update lastUpdate;
+  private volatile PageUpdate.@Nullable Seen lastUpdate;
   private volatile boolean deferred;
   private volatile boolean visited;
   private volatile @Nullable Long borrowedUntil;
@@ -117,21 +125,47 @@ public final class InodePages {
     return inode;
   }
 
-  /** Says whether anybody here has the file open for writing, so that programs may change pages. */
-  public void writable(boolean now) {
-    if (writable != now) {
-      synchronized (this) {
-        writable = now;
-        forgetDigests();
-        if (!now) {
-          forget(0, Long.MAX_VALUE, Long.MAX_VALUE);
-          unreported.set(null);
-        } else if (mayBeKept()) { // as after truncate(2), for which the kernel opens nothing
-          givenWithoutTwinsAt.accumulateAndGet(time.get(), Math::max);
-        }
+  /** Programs may change pages from now on. */
+  public void beginStores() {
+    synchronized (this) {
+      writable = true;
+      if (mayBeKept()) {
+        givenWithoutTwinsAt.accumulateAndGet(time.get(), Math::max);
       }
-      evictor.watch(this, now);
     }
+    evictor.watch(this, true);
+  }
+
+  /**
+   * No program can change pages any more, so their twins go.
+   *
+   * @param stillRead whether digests are to take their place
+   */
+  public void endStores(boolean stillRead) {
+    synchronized (this) {
+      boolean recorded = areAllRecorded() && reading.isEmpty();
+      writable = false;
+      forgetDigests();
+      if (stillRead && digestTwins() && recorded) {
+        givenWithoutDigestsAt.set(-1);
+      }
+      twins.forget(0, Long.MAX_VALUE / PAGE, Long.MAX_VALUE, evictor);
+      unreported.set(null);
+    }
+    evictor.watch(this, false);
+  }
+
+  /** Returns whether there was room for all. */
+  @GuardedBy("this")
+  private boolean digestTwins() {
+    PageDigest digest = new PageDigest(PAGE);
+    long[] one = new long[1];
+    boolean complete = true;
+    for (long page : twins.pages().toArray()) {
+      one[0] = digestOf(page, digest).orElseThrow();
+      complete &= digests.put(page, one, time.get());
+    }
+    return complete;
   }
 
   public boolean isWritable() {
@@ -139,22 +173,76 @@ public final class InodePages {
   }
 
   /**
-   * The kernel is about to get pages that do not come from the region. False if it must not,
-   * because the pages need twins.
+   * Runs a read of pages that do not come from the region, unless they would need twins.
+   *
+   * @param read returns whether the kernel has got the pages
    */
-  public boolean giveWithoutTwins() {
-    long unused = give(0);
-    forgetDigests();
-    return !writable;
+  public boolean tryReadUnrecorded(long offset, int length, BooleanSupplier read) {
+    long now = give(0);
+    Range range = new Range(offset, offset + length);
+    synchronized (this) {
+      reading.add(range);
+    }
+    boolean given = false;
+    try {
+      given = !writable && read.getAsBoolean();
+      return given;
+    } finally {
+      synchronized (this) {
+        if (given) {
+          putDigests(range, 0, 0, now);
+        }
+        reading.remove(range);
+      }
+    }
   }
 
-  /** Frees the digests, because the file is closed or its pages are about to be dropped. */
+  /**
+   * The kernel is about to drop all pages, on no order of this object. Returns the time for {@link
+   * #onUnrecordedDropped}.
+   */
+  public long onDroppingAll() {
+    forgetDigests();
+    keptBytes.set(0);
+    return nextTime();
+  }
+
+  /** The pages are not recorded any more, unless they have twins. */
   public synchronized void forgetDigests() {
     givenWithoutDigestsAt.accumulateAndGet(time.get(), Math::max);
     digests.forget(0, Long.MAX_VALUE, Long.MAX_VALUE);
+    earlier = new ExtentSet();
   }
 
-  /** The kernel may have pages from an earlier process, whose twins may be incomplete. */
+  /** An open has kept the pages of earlier ones, which are within this size. */
+  public void onEarlierKept(long size) {
+    synchronized (this) {
+      if (writable || (mayBeKept() && areAllRecorded()) || earlier.bytes() > 0) {
+        return;
+      }
+      earlier = ExtentSet.of(0, size);
+      givenWithoutDigestsAt.accumulateAndGet(time.get(), Math::max);
+      lastUpdate = null;
+    }
+    long unused = give(size);
+  }
+
+  /** Whether the next comparison of all pages has to get some back from the kernel first. */
+  public synchronized boolean hasEarlierPages() {
+    return earlier.bytes() > 0;
+  }
+
+  synchronized void forgetEarlierPages() {
+    earlier = new ExtentSet();
+  }
+
+  synchronized ExtentSet earlierPages() {
+    ExtentSet copy = new ExtentSet();
+    earlier.forEach(0, writable ? 0 : Long.MAX_VALUE, copy::add);
+    return copy;
+  }
+
+  /** The kernel may have pages from an earlier open or process, which may lack twins. */
   public void onInherited() {
     givenWithoutTwinsAt.accumulateAndGet(give(0), Math::max);
   }
@@ -212,6 +300,7 @@ public final class InodePages {
       Arrays.setAll(made, i -> digest.of(bytes + (long) i * PAGE, count - (long) i * PAGE));
     }
     synchronized (this) {
+      long unused = earlier.remove(first * PAGE, (first + made.length) * PAGE);
       if (!digests.put(first, made, now)) {
         givenWithoutDigestsAt.accumulateAndGet(time.get(), Math::max);
       }
@@ -268,12 +357,49 @@ public final class InodePages {
     return complete;
   }
 
+  /** See {@link PageDropper#retrieve}. */
+  int retrieve(long offset, int length, ReadSink sink) {
+    return evictor.retrieve(inode, offset, length, sink);
+  }
+
+  /** A {@link PageAdoption.Recorder} of the {@link #earlier} pages. */
+  boolean adoptDigests(long offset, long bytes, int count) {
+    PageDigest digest = new PageDigest(PAGE);
+    long[] one = new long[1];
+    for (long at = offset; at < offset + (long) count * PAGE; at += PAGE) {
+      one[0] = digest.of(bytes + at - offset, PAGE);
+      synchronized (this) {
+        boolean unread = !writable && earlier.remove(at, at + PAGE) > 0;
+        if (unread && !digests.put(at / PAGE, one, time.get())) {
+          return false;
+        }
+      }
+    }
+    return true;
+  }
+
+  /** A {@link PageAdoption.Recorder} of the pages that have no twin. */
+  boolean adoptTwins(long offset, long bytes, int count) {
+    long now = give((long) count * PAGE);
+    long[] given = new long[count];
+    evictor.takeFree(given);
+    for (int i = 0; i < count && given[i] != 0; i++) {
+      Memory.copy(bytes + (long) i * PAGE, given[i], PAGE);
+    }
+    synchronized (this) {
+      twins.putIfAbsent(offset / PAGE, given, now);
+    }
+    evictor.give(given);
+    return evictor.hasRoom();
+  }
+
   /** Stores the twins. Afterwards, the array has the memory that is no longer needed. */
   private synchronized void put(long first, long[] given, long now) {
     if (writable) {
       twins.put(first, given, now);
     } else {
-      forgetDigests();
+      digests.forget(first, first + given.length, Long.MAX_VALUE);
+      givenWithoutDigestsAt.accumulateAndGet(time.get(), Math::max);
     }
   }
 
@@ -319,12 +445,13 @@ public final class InodePages {
     }
   }
 
-  /**
-   * The writes in progress that overlap these ranges. A comparison says nothing about their pages:
-   * another host may have seen such a write, and restored the bytes that the twins still have.
-   */
-  public synchronized List<Range> writesInProgress(Collection<Range> ranges) {
-    return writing.stream().filter(write -> ranges.stream().anyMatch(write::overlaps)).toList();
+  /** A write-back has failed. Its pages differ from the file, although their twins do not. */
+  public void onStoresRefused() {
+    refusedAt.accumulateAndGet(time.get(), Math::max);
+  }
+
+  boolean hasRefusedStores() {
+    return refusedAt.get() >= keptFrom.get();
   }
 
   private synchronized void compare(long offset, long bytes, int length, int at, PageDiff diff) {
@@ -424,13 +551,28 @@ public final class InodePages {
     return writable && mayBeKept();
   }
 
-  /** Whether each page in the kernel is recorded, except for those of {@link #readsInProgress}. */
-  synchronized boolean areAllRecorded() {
+  /**
+   * Whether each page in the kernel is recorded, except for those of {@link #requestsInProgress}.
+   */
+  public synchronized boolean areAllRecorded() {
     return (writable ? givenWithoutTwinsAt : givenWithoutDigestsAt).get() < unrecordedFrom.get();
   }
 
-  synchronized List<Range> readsInProgress() {
-    return List.copyOf(reading);
+  /**
+   * A comparison says nothing about their pages. Another host may have seen such a write, and
+   * restored the bytes that the twins still have.
+   */
+  synchronized List<Range> requestsInProgress() {
+    return Stream.concat(reading.stream(), writing.stream()).toList();
+  }
+
+  /** The recorded pages, and the {@link #earlier} ones. The kernel may have reclaimed some. */
+  public synchronized ExtentSet recorded() {
+    ExtentSet recorded = new ExtentSet();
+    earlier.forEach(0, Long.MAX_VALUE, recorded::add);
+    LongStream.concat(twins.pages(), digests.pages())
+        .forEach(page -> recorded.add(page * PAGE, (page + 1) * PAGE));
+    return recorded;
   }
 
   /** Increments the {@link #time}. */
@@ -439,7 +581,7 @@ public final class InodePages {
   }
 
   /** The kernel has no unrecorded page left that it got before this time. */
-  void onUnrecordedDropped(long before) {
+  public synchronized void onUnrecordedDropped(long before) {
     unrecordedFrom.accumulateAndGet(before, Math::max);
   }
 
@@ -466,30 +608,23 @@ public final class InodePages {
     return keptBytes.get();
   }
 
-  /**
-   * The file before its outdated pages were dropped.
-   *
-   * @param version see {@link Region#changesSince}
-   * @param doubts the oldest first
-   */
-  public record Update(List<RegionStat> parts, List<Long> version, List<Doubt> doubts) {
-    public long size() {
-      return parts.get(0).size();
-    }
-  }
-
-  /**
-   * A changed range, which is compared once more a little later. A one-sided write just after the
-   * change may not show in the times, and this host's own writes reach their twins after the home.
-   */
-  public record Doubt(Range range, long noticedNanos) {}
-
-  public @Nullable Update lastUpdate() {
+  PageUpdate.@Nullable Seen lastUpdate() {
     return lastUpdate;
   }
 
-  public void onUpdated(Update update) {
+  void onUpdated(PageUpdate.Seen update) {
     lastUpdate = update;
+  }
+
+  /** Whether a {@link PageUpdate} has ended, from which on the home logs the changes. */
+  public boolean wasUpdated() {
+    return lastUpdate != null;
+  }
+
+  /** Whether one more poll is due for the last change. */
+  public boolean isSettling() {
+    PageUpdate.Seen last = lastUpdate;
+    return last != null && !last.settled();
   }
 
   /** Counts a lock or unlock that needs the changed pages written back. Returns the count. */
@@ -535,13 +670,22 @@ public final class InodePages {
    * does. A failure is left for {@link #takeUnreported}.
    */
   public void writeBack(PageDropper kernel) {
+    writeBack(kernel, Range.ALL, () -> kernel.tryWriteBack(inode));
+  }
+
+  /** The same for a range, also while a program holds the lock of the inode. */
+  public void writeBack(PageDropper kernel, Range range) {
+    writeBack(kernel, range, () -> kernel.tryWriteBack(inode, range));
+  }
+
+  private void writeBack(PageDropper kernel, Range range, BooleanSupplier attempt) {
     try {
-      if (mayBeDirty() && !kernel.tryWriteBack(inode)) {
-        drop(kernel);
+      if (mayBeDirty() && !attempt.getAsBoolean()) {
+        drop(kernel, range.from(), range.to());
       }
     } catch (FsException e) {
       if (e.errno() == Errno.EINTR) {
-        drop(kernel); // an unlock must not overtake the stores
+        drop(kernel, range.from(), range.to()); // an unlock must not overtake the stores
       } else {
         unreported.set(e);
       }
@@ -608,25 +752,27 @@ public final class InodePages {
     if (from == 0 && to == Long.MAX_VALUE) {
       keptFrom.accumulateAndGet(now, Math::max);
       onUnrecordedDropped(now);
+      forgetEarlierPages();
       keptBytes.set(0);
     }
   }
 
   /**
-   * Has the kernel write back and drop one of the pages that it got the longest ago, and neighbours
-   * that have twins. Returns false if no page has a twin.
+   * Has the kernel write back and drop the {@linkplain Twins#victims pages that give way} next.
+   * Returns false if no page has a twin.
    *
    * @param most the largest number of pages
    */
-  boolean dropEldest(PageDropper kernel, int most) {
-    long[] range;
+  boolean evict(PageDropper kernel, int most) {
+    Range range;
     synchronized (this) {
-      range = twins.eldest(most);
+      range = twins.victims(most);
     }
     if (range == null) {
       return false;
     }
-    drop(kernel, range[0] * PAGE, range[1] * PAGE);
+    writeBack(kernel, range); // a drop would send a request for each changed page
+    drop(kernel, range.from(), range.to());
     return true;
   }
 

@@ -1,6 +1,7 @@
 package io.regionfs.fs.pages;
 
 import io.regionfs.data.Changes.Range;
+import io.regionfs.data.ReadSink;
 import io.regionfs.model.InodeId;
 import java.util.List;
 import java.util.Set;
@@ -45,6 +46,24 @@ public interface PageDropper {
    */
   default boolean tryWriteBack(InodeId inode) {
     return false;
+  }
+
+  /** The same for a range. This does not wait for the lock of the inode, but may cost more. */
+  default boolean tryWriteBack(InodeId inode, Range range) {
+    return tryWriteBack(inode);
+  }
+
+  /** Makes the kernel ask for the size again, and ignore the answers that are under way. */
+  default void dropAttributes(InodeId inode) {}
+
+  /**
+   * Passes the kernel's pages of a range to a sink, up to the first one that it lacks. Any thread
+   * may run the sink, which must not wait. A page that is being read has arbitrary bytes.
+   *
+   * @return the number of bytes; negative if the kernel does not hand them out
+   */
+  default int retrieve(InodeId inode, long offset, int length, ReadSink sink) {
+    return -1;
   }
 
   /**

@@ -47,6 +47,13 @@ final class ReadPages {
     return groups.keySet().stream().mapToLong(number -> number * GROUP_PAGES);
   }
 
+  /** The pages that have a digest. */
+  LongStream pages() {
+    return groupStarts()
+        .flatMap(first -> LongStream.range(first, first + GROUP_PAGES))
+        .filter(page -> digest(page) != PageDigest.NONE);
+  }
+
   /** Replaces the digests of neighbouring pages. Returns whether all of them have one now. */
   boolean put(long first, long[] digests, long givenAt) {
     boolean complete = true;

@@ -1,6 +1,7 @@
 package io.regionfs.fs.pages;
 
 import io.regionfs.data.Changes.Range;
+import io.regionfs.data.ReadSink;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.MemoryWatch;
@@ -24,7 +25,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps the twins of all files within their memory. Before memory runs out, a thread has the kernel
- * drop the pages that it got the longest ago. If memory runs out all the same, it is overdrawn.
+ * drop {@linkplain Twins#victims some pages}. If memory runs out all the same, it is overdrawn.
  */
 public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(TwinEvictor.class);
@@ -79,9 +80,10 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
       return Math.max(0, memory.heldBytes() - (long) TwinMemory.LEAST_PAGES * KernelPage.BYTES / 2);
     }
 
+    /** The page cache counts as free, and each twin is useless without its page there. */
     @Override
     public void limitTo(long bytes) {
-      memory.limitTo(bytes);
+      memory.limitTo(bytes / 2 + TwinMemory.headroomOf(bytes / 2));
     }
 
     @Override
@@ -131,6 +133,11 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     }
   }
 
+  int retrieve(InodeId inode, long offset, int length, ReadSink sink) {
+    PageDropper listener = kernel;
+    return listener == null ? -1 : listener.retrieve(inode, offset, length, sink);
+  }
+
   /** See {@link InodePages#writeBack}. */
   public void writeBack(InodePages pages) {
     PageDropper listener = kernel;
@@ -168,10 +175,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     int taken = 0;
     do {
       taken = memory.take(twins, taken);
-      MemoryWatch.Share limit = share;
-      if (limit != null) {
-        limit.watch();
-      }
+      watchMemory();
       dropIfShort();
     } while (taken < twins.length && deadline - environment.nanos() > 0 && awaitFree(deadline));
     Arrays.fill(twins, memory.overdraw(twins, taken), twins.length, 0);
@@ -185,6 +189,23 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
       LOG.warn(
           "Pages of inode {} and others are read slowly, as they wait for room: raise -o twins=SIZE",
           pages.inode());
+    }
+  }
+
+  /** As {@link #take}, as far as there is room now. */
+  void takeFree(long[] twins) {
+    int unused = memory.take(twins, 0);
+    watchMemory();
+  }
+
+  boolean hasRoom() {
+    return !memory.isShort();
+  }
+
+  private void watchMemory() {
+    MemoryWatch.Share limit = share;
+    if (limit != null) {
+      limit.watch();
     }
   }
 
@@ -266,7 +287,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     boolean any = false;
     for (InodePages pages : watched.values()) {
       try {
-        any |= needsRoom() && pages.dropEldest(listener, MOST_PAGES_AT_ONCE);
+        any |= needsRoom() && pages.evict(listener, MOST_PAGES_AT_ONCE);
         memory.releaseExcess();
       } catch (RuntimeException e) {
         if (!worker.isClosed()) {

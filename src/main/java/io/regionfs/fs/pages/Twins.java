@@ -1,9 +1,13 @@
 package io.regionfs.fs.pages;
 
+import io.regionfs.data.Changes.Range;
 import io.regionfs.posix.KernelPage;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
@@ -17,7 +21,15 @@ public final class Twins {
   static final int BLOCK_PAGES = 16;
   private static final long NO_BLOCK = -1;
 
+  /** One eviction in so many takes the eldest pages. */
+  private static final int EVICTIONS_PER_ELDEST = 8;
+
   private final Map<Long, Block> blocks = new LinkedHashMap<>();
+
+  /** The numbers of the youngest quarter of the blocks, in the same order. */
+  private final Set<Long> young = new LinkedHashSet<>();
+
+  private int evictions;
 
   /** The block that was looked at last. */
   private long lastNumber = NO_BLOCK;
@@ -86,6 +98,13 @@ public final class Twins {
     return blocks.keySet().stream().mapToLong(number -> number * BLOCK_PAGES).sorted().toArray();
   }
 
+  /** The pages that have twins. */
+  LongStream pages() {
+    return LongStream.of(blockStarts())
+        .flatMap(first -> LongStream.range(first, first + BLOCK_PAGES))
+        .filter(page -> address(page) != 0);
+  }
+
   /** Sets {@link #zeroedFrom} of one page. */
   void markZeroed(long page, int from) {
     Block block = block(page / BLOCK_PAGES);
@@ -147,12 +166,29 @@ public final class Twins {
     }
   }
 
+  /** As {@link #put}, but pages that have a twin keep it, and leave the new one in the array. */
+  void putIfAbsent(long first, long[] addresses, long givenAt) {
+    long[] wanted = new long[addresses.length];
+    for (int i = 0; i < addresses.length; i++) {
+      if (address(first + i) == 0) {
+        wanted[i] = addresses[i];
+        addresses[i] = 0;
+      }
+    }
+    put(first, wanted, givenAt);
+  }
+
   private Block youngest(long number) {
     Block block = blocks.remove(number);
     if (block == null) {
       block = new Block();
     }
     blocks.put(number, block);
+    young.remove(number);
+    young.add(number);
+    while (young.size() > blocks.size() / 4) {
+      young.remove(young.iterator().next());
+    }
     last = block;
     lastNumber = number;
     return block;
@@ -173,6 +209,7 @@ public final class Twins {
         Block block = blocks.get(number);
         if (block != null && forget(number, block, first, end, before, taker)) {
           blocks.remove(number);
+          young.remove(number);
         }
       }
       return;
@@ -181,6 +218,7 @@ public final class Twins {
     while (entries.hasNext()) {
       Map.Entry<Long, Block> entry = entries.next();
       if (forget(entry.getKey(), entry.getValue(), first, end, before, taker)) {
+        young.remove(entry.getKey());
         entries.remove();
       }
     }
@@ -208,29 +246,35 @@ public final class Twins {
   }
 
   /**
-   * Finds a page in the block that has been there the longest, and neighbours of this page. All of
-   * them have twins. A page without a twin may just be read, and a thread that drops it would wait
-   * for that read.
+   * Chooses neighbouring pages that give way next. If the eldest always went, a pass over an array
+   * that does not fit would find none of it. So most evictions take the eldest of the young pages,
+   * and three quarters stay. The others let a new working set in.
    *
-   * @param most the largest number of pages
-   * @return the number of the first page, and of the one after the last; null if there are none
+   * <p>All chosen pages have twins. A page without a twin may just be read, and a thread that drops
+   * it would wait for that read.
+   *
+   * @param mostPages the largest number of pages
+   * @return null if no page has a twin
    */
-  long @Nullable [] eldest(int most) {
-    Iterator<Long> numbers = blocks.keySet().iterator();
-    if (!numbers.hasNext()) {
+  @Nullable Range victims(int mostPages) {
+    if (blocks.isEmpty()) {
       return null;
     }
-    long first = numbers.next() * BLOCK_PAGES;
+    boolean ofYoung = ++evictions % EVICTIONS_PER_ELDEST != 0 && young.size() > blocks.size() / 16;
+    long first = (ofYoung ? young : blocks.keySet()).iterator().next() * BLOCK_PAGES;
+    int most = Math.min(mostPages, Math.max(1, blocks.size() / 16) * BLOCK_PAGES);
     while (address(first) == 0) {
       first++;
     }
+    LongPredicate mayGo =
+        page -> address(page) != 0 && (!ofYoung || young.contains(page / BLOCK_PAGES));
     long end = first + 1;
-    while (end - first < most && address(end) != 0) {
+    while (end - first < most && mayGo.test(end)) {
       end++;
     }
-    while (end - first < most && first > 0 && address(first - 1) != 0) {
+    while (end - first < most && first > 0 && mayGo.test(first - 1)) {
       first--;
     }
-    return new long[] {first, end};
+    return new Range(first * PAGE, end * PAGE);
   }
 }

@@ -4,6 +4,7 @@ import static io.regionfs.fuse.cache.names.KernelNames.LONGEST;
 import static io.regionfs.fuse.cache.names.KernelNames.MARGIN;
 
 import io.regionfs.data.Changes.Range;
+import io.regionfs.data.ReadSink;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.names.ForcedLookups;
 import io.regionfs.fuse.cache.names.KernelNames;
@@ -11,6 +12,7 @@ import io.regionfs.fuse.cache.names.NameInvalidator;
 import io.regionfs.fuse.cache.names.SuspectInodes;
 import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fuse.cache.notices.PageInvalidator;
+import io.regionfs.fuse.cache.notices.PageRetrievals;
 import io.regionfs.fuse.cache.notices.PendingPageWrites;
 import io.regionfs.fuse.cache.own.AttributeRefresh;
 import io.regionfs.fuse.cache.own.HiddenDirectory;
@@ -100,6 +102,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   private final FileSystem fileSystem;
   private final KernelNotifier notifier;
   private final PageInvalidator pages;
+  private final PageRetrievals retrievals;
   private final KernelNames names = new KernelNames();
   private final OwnDescriptors descriptors;
   private final OwnCalls ownCalls;
@@ -142,6 +145,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     this.forced = new ForcedLookups(names, ownCalls);
     this.notifier = new KernelNotifier(channel);
     this.pages = new PageInvalidator(channel, waiting, received);
+    this.retrievals = new PageRetrievals(channel);
     this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, forced, clock, waiting);
     this.pageCache = new PageCache(fileSystem, pages, notifier, ownCalls, this::changed);
     this.writeBacks = new WriteBacks(notifier, ownCalls, gate, waiting);
@@ -524,6 +528,38 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   @Override
   public boolean tryWriteBack(InodeId inode) {
     return writeBacks.tryWriteBack(inode);
+  }
+
+  @Override
+  public boolean tryWriteBack(InodeId inode, Range range) {
+    return writeBacks.tryWriteBack(inode, range)
+        && pages.awaitStores(inode.value(), range.from(), range.length());
+  }
+
+  @Override
+  public void dropAttributes(InodeId inode) {
+    boolean unused = notifier.dropAttributes(inode.value());
+  }
+
+  @Override
+  public int retrieve(InodeId inode, long offset, int length, ReadSink sink) {
+    int[] count = {-1};
+    boolean unused =
+        pages.whileWaiting(
+            () -> {
+              count[0] = retrievals.retrieve(inode.value(), offset, length, sink);
+              return true;
+            });
+    return count[0];
+  }
+
+  public PageRetrievals retrievals() {
+    return retrievals;
+  }
+
+  @Override
+  public boolean isMapped(InodeId inode) {
+    return pageCache.isMapped(inode);
   }
 
   @Override

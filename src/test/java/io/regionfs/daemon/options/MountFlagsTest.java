@@ -44,8 +44,8 @@ class MountFlagsTest {
   @Test
   void theRoomForTwinsFollowsTheHostUnlessItIsGiven() {
     long gib = 1L << 30;
-    assertThat(MountFlags.NONE.twinRoom(64 * gib, gib)).isEqualTo(8 * gib);
-    assertThat(MountFlags.NONE.twinRoom(gib, gib)).isEqualTo(gib / 4);
+    assertThat(MountFlags.NONE.twinRoom(16 * gib, gib)).isEqualTo(8 * gib);
+    assertThat(MountFlags.NONE.twinRoom(gib / 4, gib)).isEqualTo(gib / 4);
     assertThat(MountFlags.NONE.twinRoom(64 * gib, gib / 16)).isEqualTo(2 * gib);
     MountFlags given = MountFlags.parse(List.of(MountFlags.parse(List.of("twins=20G")).text()));
     assertThat(given.twinRoom(64 * gib, gib)).isEqualTo(20 * gib);

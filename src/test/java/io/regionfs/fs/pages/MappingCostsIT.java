@@ -2,13 +2,16 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.manual.RacingExamples;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -25,12 +28,14 @@ class MappingCostsIT extends SharedCluster {
 
   @ParameterizedTest
   @CsvSource({"replicas,1", "replicas,2", "stripe,3x64K"})
-  void mappingsCostWhatHasChanged(String attribute, String value) throws Exception {
+  void mappingsCostWhatHasChanged(String attribute, String value, @TempDir Path built)
+      throws Exception {
     String name = attribute + value;
     Path home = cluster.mnt(1).resolve(name);
     cluster.exec(1, "mkdir", home).succeeded();
     cluster.exec(1, "setfattr", "-n", "user.regionfs." + attribute, "-v", value, home).succeeded();
-    for (String program : new String[] {"scattered_stores", "small_writes"}) {
+    for (String program :
+        List.of("scattered_stores", "small_writes", "updates", "mapped_again", "stored_alone")) {
       Shell.Result result =
           cluster.exec(
               2,
@@ -43,6 +48,7 @@ class MappingCostsIT extends SharedCluster {
       System.out.print(result.out());
       result.succeeded();
     }
+    new RacingExamples(cluster, built).race(name);
   }
 
   @Test

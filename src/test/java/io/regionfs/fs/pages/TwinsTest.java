@@ -2,24 +2,33 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.Changes.Range;
 import io.regionfs.testing.Seeds;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Against a map of pages. */
 public class TwinsTest {
   private static final int PAGE = 4096;
   private static final int PAGES = 100;
+  private static final int ROOM = 32768;
 
   private final Twins twins = new Twins((address, page, zeroedFrom) -> {});
   private final Map<Long, long[]> model = new LinkedHashMap<>();
   private final Set<Long> given = new TreeSet<>();
   private long nextAddress = 1;
+  private long held;
 
   private void put(long first, int pages, long time, Random random) {
     long[] addresses = new long[pages];
@@ -100,22 +109,47 @@ public class TwinsTest {
       }
     }
     forget(0, Long.MAX_VALUE / PAGE + 1, Long.MAX_VALUE);
-    assertThat(twins.eldest(PAGES)).isNull();
+    assertThat(twins.victims(PAGES)).isNull();
+  }
+
+  /** Reads an array 32 pages at a time, and returns the share of the room that it has found. */
+  private double pass(long first, long pages) {
+    long found = 0;
+    for (long at = first; at < first + pages; at += 32) {
+      long[] missing = new long[32];
+      for (int i = 0; i < missing.length; i++) {
+        missing[i] = twins.address(at + i) == 0 ? nextAddress++ : 0;
+        found += missing[i] == 0 ? 1 : 0;
+        held += missing[i] == 0 ? 0 : 1;
+      }
+      twins.put(at, missing, 0);
+      while (held > ROOM) {
+        Range victims = Objects.requireNonNull(twins.victims(2048));
+        long end = victims.to() / PAGE;
+        assertThat(LongStream.range(victims.from() / PAGE, end).map(twins::address).min())
+            .as("a page without a twin may be being read")
+            .isNotEqualTo(OptionalLong.of(0));
+        held -= victims.length() / PAGE;
+        twins.forget(victims.from() / PAGE, end, Long.MAX_VALUE, gone -> {});
+      }
+    }
+    return (double) found / ROOM;
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1.25,0.7", "2,0.6", "4,0.33"})
+  void anArrayThatDoesNotFitKeepsAPartFromPassToPass(double rooms, double share) {
+    long pages = (long) (rooms * ROOM);
+    assertThat(pass(0, pages)).isZero();
+    for (int again = 0; again < 5; again++) {
+      assertThat(pass(0, pages)).isGreaterThan(share);
+    }
   }
 
   @Test
-  void theEldestAreThoseThatWereGivenTheLongestAgoAndTheirNeighbours() {
-    twins.put(320, new long[] {1}, 1);
-    twins.put(30, new long[] {2, 3}, 2);
-    twins.put(15, new long[15], 3);
-    twins.put(32, new long[] {4, 5, 0, 6}, 4);
-    assertThat(twins.eldest(1000)).containsExactly(320, 321);
-    twins.put(322, new long[] {7}, 5);
-    assertThat(twins.eldest(1000)).as("320 has a younger neighbour").containsExactly(30, 34);
-    assertThat(twins.eldest(3)).containsExactly(30, 33);
-    twins.forget(30, 31, Long.MAX_VALUE, pages -> {});
-    assertThat(twins.eldest(1000)).containsExactly(31, 34);
-    twins.forget(31, 34, Long.MAX_VALUE, pages -> {});
-    assertThat(twins.eldest(1000)).containsExactly(35, 36);
+  void aNewWorkingSetDisplacesAnOldOne() {
+    assertThat(pass(0, ROOM)).isZero();
+    double[] found = IntStream.range(0, 30).mapToDouble(i -> pass(2 * ROOM, ROOM / 2)).toArray();
+    assertThat(found[found.length - 1]).isEqualTo(0.5);
   }
 }

@@ -131,6 +131,11 @@ public final class PageInvalidator implements AutoCloseable {
     return length <= 0 || drop(inode, offset, length, () -> settleBacklog(inode, offset, length));
   }
 
+  /** As the waits of {@link #dropAndAwaitStores}, for pages whose write-back has begun. */
+  public boolean awaitStores(long inode, long offset, long length) {
+    return whileWaiting(() -> settleBacklog(inode, offset, length));
+  }
+
   /**
    * As {@link #drop}, only so that the kernel reads the pages again. WRITE requests that it sent
    * earlier may still be under way: the kernel waits for them before it reads their pages.

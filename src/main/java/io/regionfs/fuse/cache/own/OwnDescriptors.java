@@ -1,6 +1,7 @@
 package io.regionfs.fuse.cache.own;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.data.Changes.Range;
 import io.regionfs.fuse.transport.RequestGate;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.Descriptors;
@@ -32,6 +33,7 @@ public final class OwnDescriptors implements AutoCloseable {
   private static final long SYS_SYNC_FILE_RANGE = Architecture.choose(277, 84);
   private static final int SYNC_FILE_RANGE_WRITE = 2;
 
+  private static final int SYNC_FILE_RANGE_WRITE_AND_WAIT = 7;
   private static final int F_DUPFD_CLOEXEC = 1030;
   private static final int AT_STATX_FORCE_SYNC = 0x2000;
   private static final int STATX_BASIC_STATS = 0x7ff;
@@ -150,6 +152,13 @@ public final class OwnDescriptors implements AutoCloseable {
               long duplicate = IsolatedCalls.make(SYS_FCNTL, file, F_DUPFD_CLOEXEC, 0, 0, 0);
               return IsolatedCalls.make(SYS_CLOSE, duplicate, 0, 0, 0, 0);
             });
+  }
+
+  /** Writes the changed pages of a range back. Unlike a flush, it takes no lock of the inode. */
+  int sync(int file, Range range) {
+    long length = range.to() == Long.MAX_VALUE ? 0 : range.length();
+    return (int)
+        call(SYS_SYNC_FILE_RANGE, file, range.from(), length, SYNC_FILE_RANGE_WRITE_AND_WAIT);
   }
 
   /** Begins to write the changed pages back. A file without any causes no request. */

@@ -1,5 +1,6 @@
 package io.regionfs.fuse.cache.own;
 
+import io.regionfs.data.Changes.Range;
 import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.Reply;
@@ -19,6 +20,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -76,6 +78,18 @@ public final class WriteBacks {
 
   /** See {@link io.regionfs.fs.pages.PageDropper#tryWriteBack}. */
   public boolean tryWriteBack(InodeId inode) {
+    return tryWriteBack(inode, descriptors::flush);
+  }
+
+  /** The same for a range. Before Linux 6.16, its WRITE requests may still be under way. */
+  public boolean tryWriteBack(InodeId inode, Range range) {
+    return tryWriteBack(inode, file -> descriptors.sync(file, range));
+  }
+
+  /**
+   * @param call takes the descriptor, and returns 0 or the negated errno
+   */
+  private boolean tryWriteBack(InodeId inode, IntUnaryOperator call) {
     int errno = EBADF;
     inFlight.incrementAndGet();
     try {
@@ -83,7 +97,7 @@ public final class WriteBacks {
       Opened file = use(inode);
       file = file != null || stopped ? file : open(inode);
       if (file != null) {
-        errno = -descriptors.flush(file.descriptor);
+        errno = -call.applyAsInt(file.descriptor);
         release(file);
       }
     } finally {

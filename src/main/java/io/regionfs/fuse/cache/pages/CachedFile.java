@@ -5,6 +5,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.InodeId;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,6 +13,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -31,7 +33,7 @@ final class CachedFile {
   /** The requests in {@link CachedFiles#whileChanging}. */
   final AtomicInteger changes = new AtomicInteger();
 
-  /** One for each cached descriptor. */
+  /** One for each cached descriptor, and for each direct one that serves a mapping. */
   final Set<MappingEvidence> evidence = ConcurrentHashMap.newKeySet(1);
 
   /** The small reads since the pages became current. */
@@ -89,11 +91,29 @@ final class CachedFile {
   /** The attributes that the kernel was told last. */
   private volatile @Nullable Attributes told;
 
+  /** The last attributes for the kernel, also while no reader depends on them. */
+  volatile @Nullable Attributes answered;
+
+  /** Whether stores into a mapping have changed the times, which the kernel may not know. */
+  volatile boolean wasStoredInto;
+
+  /** The pages of a mapping that has ended. They wait for the next open, if that can store. */
+  final AtomicReference<@Nullable ExtentSet> leftPages = new AtomicReference<>();
+
   CachedFile(InodeId inode, MountedKernel mount) {
     this.inode = inode;
     this.kernel = mount.new OfFile(this);
     this.size = new KernelFile(kernel);
     this.keeper = new SizeKeeper(size, kernel);
+  }
+
+  boolean isMapped() {
+    for (MappingEvidence descriptor : evidence) {
+      if (descriptor.isMapped()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   boolean isChanging() {
@@ -125,7 +145,12 @@ final class CachedFile {
    * of the file: a mapping would get SIGBUS. A reader that has to fail still needs a READ.
    */
   synchronized boolean hasFinalPages() {
-    return sealedPages && readers.stream().allMatch(OpenFile::isUsable);
+    return sealedPages && areReadersUsable();
+  }
+
+  /** False if a reader has to fail, which needs a READ. */
+  synchronized boolean areReadersUsable() {
+    return readers.stream().allMatch(OpenFile::isUsable);
   }
 
   synchronized boolean isWritable() {
@@ -207,10 +232,7 @@ final class CachedFile {
    * @param since the generation from before the lease was checked
    */
   synchronized void confirm(long since) {
-    if (generation == since
-        && !current
-        && !neverCurrent
-        && readers.stream().allMatch(OpenFile::isUsable)) {
+    if (generation == since && !current && !neverCurrent && areReadersUsable()) {
       current = true;
       misses.set(0);
     }

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The files that are open through this node, and some closed ones of which the kernel has current
- * pages. The pages of any other file count as stale, unless {@link PageVersions} knows better. Safe
- * for use by many threads.
+ * pages or those of a mapping. The pages of any other file count as stale, unless {@link
+ * PageVersions} knows better. Safe for use by many threads.
  */
 final class CachedFiles {
   /** As many as the node has leases for: one for every 8 KiB of a small heap. */
@@ -84,6 +84,22 @@ final class CachedFiles {
   }
 
   void removeIfClosed(InodeId inode) {
-    files.computeIfPresent(inode, (id, file) -> file.isOpen() || file.isChanging() ? file : null);
+    files.computeIfPresent(inode, (id, file) -> isNeeded(file) ? file : null);
+  }
+
+  private boolean isNeeded(CachedFile file) {
+    return file.isOpen()
+        || file.isChanging()
+        || (file.leftPages.get() != null && files.mappingCount() <= MOST);
+  }
+
+  /** The kernel has no pages of the file any more. */
+  void forget(InodeId inode) {
+    versions.forget(inode);
+    CachedFile file = find(inode);
+    if (file != null) {
+      file.leftPages.set(null);
+      removeIfClosed(inode);
+    }
   }
 }

@@ -5,12 +5,13 @@ import io.regionfs.posix.Processes;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 
 /**
- * Tells whether a cached descriptor serves a mapping. FUSE reports neither mmap(2) nor a
- * sendfile(2) that finds its pages, so any other descriptor may be one that sends. Thread-safe.
+ * Tells whether a descriptor serves a mapping. FUSE reports neither mmap(2) nor a sendfile(2) that
+ * finds its pages, so any other descriptor may be one that sends. Thread-safe.
  */
 final class MappingEvidence {
   /** Smaller files are not worth a look at the process. */
@@ -19,7 +20,17 @@ final class MappingEvidence {
   /** The answer to a recall must still have the time to wait for a drop. */
   private static final long MOST_NANOS = Duration.ofMillis(100).toNanos();
 
+  /** A program that maps a file may first read its header, or seek to its end. */
+  private static final int READS_BEFORE_A_MAPPING = 16;
+
+  /** Whether the descriptor is a cached one. */
+  volatile boolean cached;
+
   private final int opener;
+  private volatile boolean seen;
+
+  /** While this is positive, the descriptor is expected to map the file as an earlier one did. */
+  private final AtomicInteger expectedFor = new AtomicInteger();
 
   @GuardedBy("this")
   private long readBytes;
@@ -31,18 +42,46 @@ final class MappingEvidence {
     this.opener = opener;
   }
 
-  /** Called before the kernel gets pages through the descriptor. */
+  /** Whether a mapping was seen, or is expected. Does not wait. */
+  boolean isMapped() {
+    return seen || expectedFor.get() > 0;
+  }
+
+  boolean isSeen() {
+    return seen;
+  }
+
+  void onSeen() {
+    seen = true;
+  }
+
+  void expect() {
+    expectedFor.set(READS_BEFORE_A_MAPPING);
+  }
+
+  /** The program has called read(2) or the like. */
+  void onReadCall() {
+    if (expectedFor.get() > 0) {
+      expectedFor.decrementAndGet();
+    }
+  }
+
+  /** Called before the kernel gets pages through a cached descriptor. */
   synchronized void onRead(int bytes, long fileBytes) {
     if (fileBytes >= LEAST_BYTES) {
       if (readBytes == 0) {
         mappedAtFirstRead = Processes.mappedFileBytes(opener);
       }
+      long before = readBytes;
       readBytes = Math.min(fileBytes, readBytes + bytes);
+      if (!seen && before >= LEAST_BYTES && Long.highestOneBit(readBytes) > before) {
+        seen = hasGrownWithReads();
+      }
     }
   }
 
   /**
-   * Whether each of a file's descriptors has a mapping of its own. False in case of doubt.
+   * Whether each of a file's cached descriptors has a mapping of its own. False in case of doubt.
    *
    * @param mappingsBy counts the file's mappings in a thread's process; empty if they are hidden
    */
@@ -62,6 +101,7 @@ final class MappingEvidence {
         return false;
       }
     }
+    descriptors.forEach(MappingEvidence::onSeen);
     return !descriptors.isEmpty();
   }
 

@@ -50,6 +50,11 @@ final class MountedKernel {
     return answer == null ? null : answer.get();
   }
 
+  /** Whether a request of this thread comes from one of the {@link OwnCalls}. */
+  boolean isOwn(int thread) {
+    return ownCalls.includes(thread);
+  }
+
   static Attributes withSize(Attributes file, long size) {
     return file.size() == size
         ? file
@@ -65,7 +70,7 @@ final class MountedKernel {
 
     @Override
     public void mayBeZeroed(long from, long to) {
-      fileSystem.onPagesMayBeZeroed(file.inode, from, to);
+      fileSystem.keptPages().onMayBeZeroed(file.inode, from, to);
     }
 
     @Override

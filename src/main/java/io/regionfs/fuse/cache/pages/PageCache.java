@@ -9,6 +9,7 @@ import io.regionfs.fuse.cache.own.OwnCalls;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
@@ -29,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * attributes unless it has valid ones. So one rule is enough:
  *
  * <p><b>While a file has cached descriptors, the kernel has valid attributes only if the pages are
- * current. Otherwise the node drops the pages before it answers the GETATTR of a read.</b>
+ * current. Otherwise the node drops the pages before it answers the GETATTR of a read.</b> Of
+ * {@link MappedPages} it drops the outdated ones.
  *
  * <p>Attributes are valid no longer than the lease, so the rule also holds if the node is stopped
  * or cut off.
@@ -168,6 +170,10 @@ public final class PageCache {
     private final boolean stores;
     private final AtomicBoolean emptying = new AtomicBoolean();
     private volatile boolean reader;
+
+    /** To be run once the kernel has dropped all pages to finish the open. */
+    private volatile @Nullable Runnable whenDropped;
+
     private boolean cached;
     private boolean keepsPages;
 
@@ -218,7 +224,13 @@ public final class PageCache {
       }
       long since = state.size.begin(false);
       long generation = state.generation();
-      boolean always = !mapsDirectFiles && isMappable(flags);
+      ExtentSet left = state.leftPages.getAndSet(null);
+      boolean mapped =
+          created == null
+              && (flags & LibC.O_TRUNC) == 0
+              && !file.isSealed()
+              && ((stores && left != null) || revalidation.mapped.areFollowed(state));
+      boolean always = (!mapsDirectFiles || (mapped && enabled)) && isMappable(flags);
       boolean leased = created == null && (!always || fileSystem.leasedNanos(state.inode) > 0);
       Attributes known = choose(always, flags, created);
       // Without a lease, another host may have shortened the file since the kernel asked.
@@ -241,17 +253,47 @@ public final class PageCache {
         state.sealedPages = true;
       }
       keepsPages |= current || state.hasFinalPages();
+      boolean updated = mapped && !keepsPages && tryUpdate(left, thread);
+      keepsPages |= updated;
+      if (cached && keepsPages && (mapped || left != null)) {
+        evidence.expect(); // the mapping may find all its pages, and send no READ
+      }
+      if (!keepsPages && !file.isSealed()) {
+        whenDropped = fileSystem.keptPages().onDroppingAll(state.inode);
+      }
       beginsSealedPages = sealed && !keepsPages;
       if (cached && current) {
         hits.increment();
+        if (known != null && !known.isSealed()) {
+          fileSystem.keptPages().onEarlierKept(state.inode, known.size());
+        }
         file.markRead();
-      } else if (cached) {
+      } else if (cached && !updated) {
         misses.add(enabled ? 1 : 0);
         droppedIn = leased ? generation : NO_GENERATION;
       }
-      if (cached && (!leased || !exact || state.neverCurrent)) {
+      if (cached && (!leased || !exact || updated || state.neverCurrent)) {
         dropAttributes.accept(state.inode);
       }
+    }
+
+    private boolean tryUpdate(@Nullable ExtentSet left, int thread) {
+      return stores
+          ? revalidation.tryUpdateToStore(state, left, thread)
+          : fileSystem.keptPages().tryUpdate(state.inode);
+    }
+
+    /** A READ through this descriptor is for a mapping. */
+    public void onMapped() {
+      if (!evidence.isSeen() && !file.isSealed()) {
+        evidence.onSeen();
+        state.evidence.add(evidence);
+      }
+    }
+
+    /** The kernel writes back stores into a mapping. */
+    public void onStores() {
+      state.wasStoredInto = true;
     }
 
     private void resumePages(Attributes known, long generation) {
@@ -358,8 +400,9 @@ public final class PageCache {
         return null;
       }
       var unused = state.toldOrAsked(fileSystem);
+      evidence.onReadCall();
       revalidation.correct(state, file, null, thread);
-      unleased.willRead(state);
+      dropLater();
       return state.told();
     }
 
@@ -368,6 +411,11 @@ public final class PageCache {
      */
     public void readPages(PageRequest read, Reply out) {
       onUsed();
+      Runnable dropped = whenDropped;
+      if (dropped != null) {
+        whenDropped = null;
+        dropped.run();
+      }
       if (!reader && enabled) {
         becomeReader();
       }
@@ -391,6 +439,7 @@ public final class PageCache {
       if (!reader) {
         reader = true;
         if (cached) {
+          evidence.cached = true;
           state.evidence.add(evidence);
         }
         state.addReader(file, cached, write);
@@ -398,9 +447,12 @@ public final class PageCache {
       }
     }
 
-    /** Has pages dropped soon that are not current, so that sendfile(2) does not find them. */
+    /**
+     * Has pages dropped soon that are not current, so that sendfile(2) does not find them, unless
+     * they follow the changes.
+     */
     public void dropLater() {
-      if (cached) {
+      if (cached && !revalidation.mapped.areFollowed(state)) {
         unleased.willRead(state);
       }
     }
@@ -470,13 +522,16 @@ public final class PageCache {
     public void close() {
       beginsSealedPages = false; // the open may have failed
       onUsed();
+      if (evidence.isMapped()) {
+        revalidation.mapped.beforeUnmapped(state);
+      }
+      state.evidence.remove(evidence);
       if (reader || stores) {
         state.revalidation.lock();
         try {
           if (stores) {
             state.setStorer(file, false);
           }
-          state.evidence.remove(evidence);
           state.removeReader(file, cached, write);
         } finally {
           state.revalidation.unlock();
@@ -513,6 +568,12 @@ public final class PageCache {
     return !isDirect(flags) && files.versions.has(inode, PageVersions.OF_ORIGIN);
   }
 
+  /** See {@link FileSystem.ForgetListener#isMapped}. */
+  public boolean isMapped(InodeId inode) {
+    CachedFile file = files.find(inode);
+    return file != null && file.isMapped();
+  }
+
   /** As {@link CachedFile#hasFinalPages}. */
   public boolean hasFinalPages(InodeId inode) {
     CachedFile file = files.find(inode);
@@ -546,7 +607,8 @@ public final class PageCache {
     KernelInodes mounted = inodes;
     return mounted != null
         && MappingEvidence.areAllMapped(
-            List.copyOf(file.evidence), thread -> mounted.countMappingsBy(thread, file.inode));
+            file.evidence.stream().filter(one -> one.cached).toList(),
+            thread -> mounted.countMappingsBy(thread, file.inode));
   }
 
   /**
@@ -570,9 +632,15 @@ public final class PageCache {
   public void revoke(InodeId inode) {
     CachedFile open = revoke(files.find(inode));
     files.versions.onLeaseEnded(inode);
-    if (open != null) {
+    if (open != null && !revalidation.mapped.areFollowed(open)) {
       unleased.willRead(open);
     }
+  }
+
+  /** The kernel changes the file without a request from now on. */
+  public void onPassedThrough(InodeId inode) {
+    revoke(inode);
+    files.forget(inode);
   }
 
   /** The lease has ended, and another host may write the file next. Waits for a moment at most. */
@@ -596,8 +664,7 @@ public final class PageCache {
 
   /** The kernel has forgotten the inode, and with it the pages. */
   public void forgotten(InodeId inode) {
-    files.versions.forget(inode);
-    files.removeIfClosed(inode);
+    files.forget(inode);
   }
 
   public void close() {

@@ -4,6 +4,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.util.function.Consumer;
@@ -26,11 +27,13 @@ public final class Revalidation {
   private final FileSystem fileSystem;
   private final CachedFiles files;
   private final MountedKernel kernel;
+  final MappedPages mapped;
 
   Revalidation(FileSystem fileSystem, CachedFiles files, MountedKernel kernel) {
     this.fileSystem = fileSystem;
     this.files = files;
     this.kernel = kernel;
+    this.mapped = new MappedPages(fileSystem.keptPages());
   }
 
   /** Whether the kernel may use its pages without asking. */
@@ -69,6 +72,7 @@ public final class Revalidation {
     files.whileChanging(
         inode,
         file -> {
+          file.answered = null;
           if (locked) {
             file.size.onInodeLocked(thread, false);
           }
@@ -94,9 +98,15 @@ public final class Revalidation {
   /** Called before the kernel gets attributes that it may discard. May drop pages. */
   public void beforeAttributes(Attributes attributes, int thread) {
     CachedFile file = files.find(attributes.inode());
-    if (file == null || !file.isOpen()) {
+    if (file == null) {
       return;
     }
+    if (!file.isOpen()) {
+      beforeAttributesOfClosed(file, attributes, thread);
+      return;
+    }
+    file.answered = attributes;
+    boolean hidesTimes = file.wasStoredInto && mapped.areFollowed(file);
     long size = attributes.size();
     file.size.onRequestOf(thread, false);
     if (file.reader() == null) {
@@ -109,6 +119,7 @@ public final class Revalidation {
       }
     } else if (!file.isChanging() // first: a change revokes the pages before it ends
         && size <= file.size.most()
+        && !hidesTimes
         && isTrusted(file)
         && file.size.tryPass(size)) {
       file.told(attributes);
@@ -116,7 +127,7 @@ public final class Revalidation {
     }
     try {
       correct(file, null, attributes, thread);
-      if (fileSystem.tryDropOutdatedPages(file.inode)) {
+      if ((hidesTimes && isTrusted(file)) || fileSystem.keptPages().tryFollowTimes(file.inode)) {
         file.kernel.discardAnswers(); // for a new mtime the kernel would drop all pages
       }
     } catch (FsException e) {
@@ -127,6 +138,37 @@ public final class Revalidation {
       if (!file.size.tryPass(size)) {
         file.kernel.discardAnswers();
       }
+    }
+  }
+
+  private void beforeAttributesOfClosed(CachedFile file, Attributes attributes, int thread) {
+    // The node asks its own mount only so that the kernel takes the answer.
+    if (MappedPages.stayDespite(file, attributes) && !kernel.isOwn(thread)) {
+      file.kernel.discardAnswers();
+    } else if (file.leftPages.getAndSet(null) != null) {
+      files.release(file);
+    }
+  }
+
+  /** As {@link MappedPages#tryUpdateToStore}. EINTR. */
+  boolean tryUpdateToStore(CachedFile file, @Nullable ExtentSet left, int thread) {
+    lock(file);
+    try {
+      correct(file, null, null, thread);
+      return mapped.tryUpdateToStore(file, left);
+    } catch (FsException e) {
+      LOG.debug("The pages of inode {} cannot stay: {}", file.inode, e.getMessage());
+      return false;
+    } finally {
+      file.revalidation.unlock();
+    }
+  }
+
+  private static void lock(CachedFile file) {
+    try {
+      file.revalidation.lockInterruptibly();
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted at the pages of inode " + file.inode, e);
     }
   }
 
@@ -149,16 +191,12 @@ public final class Revalidation {
   /**
    * Leaves the kernel with the home's size. Meanwhile no reader can be closed. EINTR.
    *
-   * @param reading the open file whose read follows, for which all pages are dropped; or null
+   * @param reading the open file whose read follows, for which the pages are renewed; or null
    * @param latest the attributes in the answer, whose mode and owner the kernel gets; or null
    */
   void correct(
       CachedFile file, @Nullable OpenFile reading, @Nullable Attributes latest, int thread) {
-    try {
-      file.revalidation.lockInterruptibly();
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted at the pages of inode " + file.inode, e);
-    }
+    lock(file);
     try {
       OpenFile reader = reading != null ? reading : file.reader();
       if (reader == null) {
@@ -173,8 +211,11 @@ public final class Revalidation {
           () -> reader.stat().size(), latest == null ? KernelFile.UNKNOWN : latest.size(), thread);
       if (reading != null && file.hasFinalPages()) {
         file.kernel.discardAnswers();
+      } else if (reading != null && tryUpdateForRead(file)) {
+        file.kernel.discardAnswers();
+        return; // not current: the kernel would then take new times, and drop all pages
       } else if (reading != null) {
-        fileSystem.onDroppingAllPages(file.inode);
+        fileSystem.keptPages().onDroppingAll(file.inode);
         file.keeper.dropAll(() -> file.kernel.drop(0, KernelFile.ANY));
       }
       if (reading != null && leased) {
@@ -183,6 +224,12 @@ public final class Revalidation {
     } finally {
       file.revalidation.unlock();
     }
+  }
+
+  private boolean tryUpdateForRead(CachedFile file) {
+    return mapped.areFollowed(file)
+        && file.areReadersUsable()
+        && fileSystem.keptPages().tryUpdateByLog(file.inode);
   }
 
   private static void imposeRights(CachedFile file, Attributes now) {

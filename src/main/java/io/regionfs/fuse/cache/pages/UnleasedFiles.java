@@ -125,7 +125,7 @@ final class UnleasedFiles implements AutoCloseable {
     try {
       if (watch != null) {
         // A large mapping would fetch all its pages again, however little the other host writes.
-        if (!fileSystem.followsManyPages(file.inode) || !isOnlyMapped.test(file)) {
+        if (!fileSystem.keptPages().areFollowed(file.inode) || !isOnlyMapped.test(file)) {
           watch.hasPages = true;
         }
         follow(file, watch);
@@ -202,7 +202,7 @@ final class UnleasedFiles implements AutoCloseable {
     }
     if (watch.hasPages && !file.hasFinalPages()) {
       watch.hasPages = false;
-      fileSystem.onDroppingAllPages(file.inode);
+      fileSystem.keptPages().onDroppingAll(file.inode);
       file.keeper.dropAll(() -> kernel.drop(file.inode.value(), 0, Long.MAX_VALUE));
     }
   }

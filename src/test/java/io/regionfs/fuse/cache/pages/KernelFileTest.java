@@ -84,6 +84,18 @@ class KernelFileTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "STORE_HEADER LOAD, LOAD REFRESH, REFRESH, OTHER_OVERWRITES, OTHER_OVERWRITES, SYNC RECLAIM",
+        "STORE LOAD, LOAD REFRESH, OTHER_OVERWRITES, OTHER_APPENDS, STAT"
+      })
+  void aRefreshLeavesNoOldByteAndDropsOnlyChangedPages(String programs) {
+    for (Release release : Release.values()) {
+      race(release, programs, SEEDS, SizeKeeper.PATIENT_NANOS, host -> {});
+    }
+  }
+
   @Test
   void readersFindZerosUnlessPaddingIsDropped() {
     for (Release release : Release.values()) {

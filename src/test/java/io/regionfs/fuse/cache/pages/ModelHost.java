@@ -5,18 +5,27 @@ import static io.regionfs.fuse.cache.pages.PageRequest.PAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.data.ChangedBytes;
+import io.regionfs.data.Changes;
+import io.regionfs.data.PageDigest;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.pages.InodePages;
+import io.regionfs.fs.pages.PageUpdate;
+import io.regionfs.fs.pages.PageUpdate.Unlogged;
+import io.regionfs.fs.pages.PageUpdate.When;
 import io.regionfs.fs.pages.TwinEvictor;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.ThreadState;
 import io.regionfs.threads.SystemEnvironment;
 import java.lang.reflect.Proxy;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -44,7 +53,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
           Proxy.newProxyInstance(
               Region.class.getClassLoader(),
               new Class<?>[] {Region.class},
-              (proxy, method, with) -> serve(with));
+              (proxy, method, with) -> serve(method.getName(), with));
   private boolean revalidating;
 
   /** Whether no other host changes the file, so that the pages can be current. */
@@ -75,7 +84,12 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
     versions.add(file);
     state.mayBe(ANY);
     state.readable = true;
-    twins.writable(true);
+    twins.beginStores();
+    memory.kernel(
+        (inode, offset, length) -> {
+          drop(offset, length == ANY ? ANY : offset + length);
+          kernel.awaitWriteBacks();
+        });
   }
 
   byte[] file() {
@@ -103,8 +117,60 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
     return found;
   }
 
-  /** Twins call only {@link Region#read} and {@link Region#overwrite}. */
-  private @Nullable Object serve(Object[] with) {
+  /** As {@code PageCoherence} at a lock. */
+  void refresh() {
+    kernel.sync();
+    long unused =
+        new PageUpdate(this::now, bytes -> Buffer.of(new byte[0]))
+            .run(twins, region, When.ALWAYS, Unlogged.COMPARE);
+  }
+
+  private @Nullable Object serve(String method, Object[] with) {
+    return switch (method) {
+      case "statOfEachPart" -> List.of(new RegionStat(askSize(), 0, Instant.EPOCH, Instant.EPOCH));
+      case "changesSince" -> changesSince((List<?>) with[0]);
+      case "digests" -> Optional.of(digests((Long) with[0], (BitSet) with[2]));
+      default -> transfer(with);
+    };
+  }
+
+  /** The log has each page that has differed in some version, and is now and then incomplete. */
+  private Changes changesSince(List<?> earlier) {
+    threads.preempt();
+    int first = earlier.isEmpty() ? -1 : ((Long) earlier.get(0)).intValue();
+    List<Long> now = List.of(versions.size() - 1L);
+    if (first < 0 || threads.random.nextInt(4) == 0) {
+      return new Changes(now, null);
+    }
+    ExtentSet written = new ExtentSet();
+    for (int version = first + 1; version < versions.size(); version++) {
+      for (int at = 0; at < versions.get(version).length; at += PAGE) {
+        if (!Arrays.equals(page(versions.get(version - 1), at), page(versions.get(version), at))) {
+          written.add(at, at + (long) PAGE);
+        }
+      }
+    }
+    return new Changes(now, Changes.Range.listOf(written));
+  }
+
+  private static byte[] page(byte[] file, long offset) {
+    int from = (int) Math.min(offset, file.length);
+    return Arrays.copyOfRange(file, from, from + PAGE);
+  }
+
+  private long[] digests(long offset, BitSet pages) {
+    byte[] found = fetch();
+    long[] digests = new long[pages.length()];
+    for (int i = 0; i < digests.length; i++) {
+      try (Buffer page = Buffer.of(page(found, offset + (long) i * PAGE))) {
+        digests[i] = new PageDigest(PAGE).of(page.address, PAGE);
+      }
+    }
+    return digests;
+  }
+
+  /** For {@link Region#read} and {@link Region#overwrite}. */
+  private @Nullable Object transfer(Object[] with) {
     int offset = ((Long) with[0]).intValue();
     byte[] found = fetch();
     if (with[3] instanceof ChangedBytes changed) {
@@ -273,7 +339,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   @Override
   public void close() {
-    twins.writable(false);
+    twins.endStores(false);
     memory.close();
   }
 }

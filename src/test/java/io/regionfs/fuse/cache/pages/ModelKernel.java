@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -332,10 +333,30 @@ final class ModelKernel {
     }
   }
 
+  /** A copy of each page that a mapping would show without a request, by its offset. */
+  Map<Long, byte[]> mapped() {
+    Map<Long, byte[]> shown = new TreeMap<>();
+    pages.values().stream()
+        .filter(page -> page.upToDate)
+        .forEach(page -> shown.put(page.start, page.bytes.clone()));
+    return shown;
+  }
+
+  /** A load from a mapping. */
+  void touch(long offset) {
+    while (offset < size && !mapped().containsKey(offset & -PAGE)) {
+      fetch(offset & -PAGE);
+    }
+  }
+
+  void awaitWriteBacks() {
+    threads.block(inWriteBack::isEmpty);
+  }
+
   /** fuse_writepages. */
   void sync() {
     forEachLocked(0, ANY, this::writeBack);
-    threads.block(inWriteBack::isEmpty);
+    awaitWriteBacks();
   }
 
   private void writeBack(Page page) {

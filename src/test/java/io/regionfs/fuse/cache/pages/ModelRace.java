@@ -9,10 +9,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import java.util.stream.LongStream;
 
 /**
  * Programs race on a {@link ModelHost}, and another host with them. The file consists of records,
- * of which only the first byte counts. Each read, and the file at the end, is checked.
+ * of which the first byte counts, and the second is for the other host. Each read, and the file at
+ * the end, is checked.
  */
 final class ModelRace {
   static final int RECORD = PageRequest.PAGE / 4;
@@ -34,6 +36,9 @@ final class ModelRace {
     TOUCH,
     SHORTEN,
     REWRITE,
+    LOAD,
+    REFRESH,
+    OTHER_OVERWRITES,
     OTHER_APPENDS,
     OTHER_SHORTENS
   }
@@ -72,6 +77,9 @@ final class ModelRace {
             assertThat((int) host.file()[(int) at])
                 .as("stored byte %d", at)
                 .isEqualTo(expected.getOrDefault(at, 0));
+          }
+          if (programs.stream().anyMatch(calls -> calls.contains(Call.REFRESH))) {
+            checkThatOnlyAChangedPageIsDropped();
           }
         });
     threads.run();
@@ -114,9 +122,53 @@ final class ModelRace {
       case TOUCH -> host.whileChanging(() -> set(false, self, () -> {}));
       case SHORTEN -> host.whileChanging(() -> set(true, self, this::shorten));
       case REWRITE -> host.whileChanging(() -> rewrite(self));
+      case LOAD -> kernel.touch(anyRecord());
+      case REFRESH -> refresh();
+      case OTHER_OVERWRITES -> overwrite(anyRecord(), threads.random.nextInt(2));
       case OTHER_APPENDS -> host.writeAtHome(end(), newRecord(end()));
       case OTHER_SHORTENS -> shorten();
     }
+  }
+
+  private long anyRecord() {
+    return (long) RECORD * threads.random.nextInt(host.file().length / RECORD);
+  }
+
+  private void overwrite(long record, int value) {
+    host.writeAtHome(record + 1, new byte[] {(byte) value});
+  }
+
+  /** No page may be older than the refresh. Few values, so that bytes often change back. */
+  private void refresh() {
+    int first = host.versions.size() - 1;
+    int length = (int) Math.min(kernel.size, host.file().length);
+    host.refresh();
+    List<byte[]> during = host.versions.subList(first, host.versions.size());
+    kernel
+        .mapped()
+        .forEach(
+            (start, page) -> {
+              for (int at = 1; at < page.length && start + at < length; at += RECORD) {
+                int offset = (int) (start + at);
+                assertThat(during.stream().map(file -> file[offset]))
+                    .as("mapped byte %d", offset)
+                    .contains(page[at]);
+              }
+            });
+  }
+
+  private void checkThatOnlyAChangedPageIsDropped() {
+    long size = kernel.stat(false);
+    threads.sleep(SizeKeeper.PATIENT_NANOS); // for drops that were sent aside
+    host.dropAll();
+    refresh();
+    LongStream.iterate(0, at -> at < size, at -> at + RECORD).forEach(kernel::touch);
+    Set<Long> kept = new HashSet<>(kernel.mapped().keySet());
+    long record = anyRecord();
+    overwrite(record, 2);
+    refresh();
+    kept.remove(record & -PageRequest.PAGE);
+    assertThat(kernel.mapped().keySet()).as("kept pages").isEqualTo(kept);
   }
 
   private long end() {

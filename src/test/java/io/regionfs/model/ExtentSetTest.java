@@ -1,4 +1,4 @@
-package io.regionfs.store;
+package io.regionfs.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

@@ -1,4 +1,4 @@
-package io.regionfs.store;
+package io.regionfs.model;
 
 import java.util.Arrays;
 
@@ -67,13 +67,13 @@ public final class ExtentSet {
   private int count;
   private long bytes;
 
-  static ExtentSet of(long from, long to) {
+  public static ExtentSet of(long from, long to) {
     ExtentSet set = new ExtentSet();
     set.add(from, to);
     return set;
   }
 
-  int count() {
+  public int count() {
     return count;
   }
 
@@ -82,7 +82,7 @@ public final class ExtentSet {
     return bytes;
   }
 
-  long bytesBelow(long position) {
+  public long bytesBelow(long position) {
     long[] sum = {0};
     forEach(0, position, (from, to) -> sum[0] += to - from);
     return sum[0];
@@ -112,7 +112,7 @@ public final class ExtentSet {
   }
 
   /** The first position in the set that is at or after the given one, or −1. */
-  long nextMember(long position) {
+  public long nextMember(long position) {
     int leaf = leafEndingAfter(position);
     return leaf == leafCount
         ? -1
