@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 class MappingStressIT {
   private static final int HOSTS = 3;
   private static final int PAGE = 4096;
-  private static final int SHARED_BYTES = 12 * PAGE + 100;
+  private static final int SHARED_BYTES = 40 * PAGE + 100; // so many that not all are dropped
   private static final long OPERATIONS =
       Long.getLong("regionfs.stress.operations", Rounds.of(9_000, 96_000));
   private static final long DEADLINE_SECONDS = 60 + OPERATIONS / 200;
