@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * <p>While the kernel keeps pages of a file without a lease, a thread reads the file's size and
  * times at {@linkplain PagePauses intervals}, one-sided. If they have changed, it runs a {@link
  * PageUpdate}. A large mapping gets its first one early, also under a lease, because the first
- * update compares all pages.
+ * update otherwise compares all pages.
  *
  * <p>Size and times do not show stores by passthrough at the home. With {@link Coherence#NOTIFY},
  * such a file counts as changed at every poll. Thread-safe, without locks.
@@ -92,10 +92,7 @@ final class ChangePoller implements AutoCloseable {
   }
 
   private boolean needsFirstUpdate(InodePages pages) {
-    return !pages.wasUpdated()
-        && followsMany(pages)
-        && isMapped.test(pages.inode())
-        && !pages.hasEarlierPages();
+    return !pages.wasUpdated() && followsMany(pages) && isMapped.test(pages.inode());
   }
 
   /** Other hosts may change the file from now on. Does not wait. */
@@ -200,11 +197,19 @@ final class ChangePoller implements AutoCloseable {
   private long update(InodePages pages, When when) {
     try (var hold = inodes.pin(pages.inode())) {
       if (hold == null) {
-        // The pages came without the region, as those of a small file do.
-        pages.drop(0, Long.MAX_VALUE);
+        // The pages came without the region, as those of a small file or of an earlier open do.
+        if (!isCurrent.test(pages.inode())) {
+          pages.drop(0, Long.MAX_VALUE);
+        }
         return 0;
       }
       Region region = hold.inode().region();
+      if (!pages.wasUpdated() && isCurrent.test(pages.inode())) {
+        update.begin(pages, region, () -> isCurrent.test(pages.inode()));
+        if (pages.wasUpdated()) {
+          return 0;
+        }
+      }
       if (coherence != Coherence.NOTIFY) {
         return update.run(pages, region, when, Unlogged.COMPARE);
       }

@@ -14,6 +14,7 @@ import io.regionfs.proto.BeginPart;
 import io.regionfs.proto.Borrow;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.ChangeWord;
+import io.regionfs.proto.ChangedRanges;
 import io.regionfs.proto.CheckAllowances;
 import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.CopyFrom;
@@ -145,6 +146,7 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setReportLost(InodeList.getDefaultInstance()),
             HomeCallSender.to(1).setAdoptCopy(AdoptCopy.getDefaultInstance()),
             HomeCallSender.to(1).setFence(1),
+            HomeCallSender.to(1).setCards(ChangedRanges.getDefaultInstance()),
             HomeCallSender.to(1).setPull(Pull.getDefaultInstance()),
             HomeCallSender.to(1).setFindAppend(HomeCall.getDefaultInstance().getFindAppend()),
             HomeCallSender.to(1).setBeginPart(BeginPart.getDefaultInstance()),

@@ -202,6 +202,12 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
   @Override
   public void forget(InodeId forgotten) {}
 
+  /** So that no update begins before a test asks for it. */
+  @Override
+  public boolean isMapped(InodeId inode) {
+    return false;
+  }
+
   @Override
   public void forgetAll() {}
 

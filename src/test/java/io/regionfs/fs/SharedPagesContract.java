@@ -260,7 +260,7 @@ abstract class SharedPagesContract extends ClusterContract {
       }
       assertThat(cache.kept()).isEqualTo(pages);
       node.refresh(inode);
-      assertThat(cache.kept()).isZero();
+      assertThat(cache.kept()).as("they have digests").isEqualTo(pages);
     }
   }
 

@@ -227,11 +227,6 @@ public final class InodePages {
     long unused = give(size);
   }
 
-  /** Whether the next comparison of all pages has to get some back from the kernel first. */
-  public synchronized boolean hasEarlierPages() {
-    return earlier.bytes() > 0;
-  }
-
   synchronized void forgetEarlierPages() {
     earlier = new ExtentSet();
   }

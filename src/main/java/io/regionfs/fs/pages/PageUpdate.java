@@ -8,6 +8,7 @@ import io.regionfs.model.ExtentSet;
 import io.regionfs.model.RegionStat;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -70,6 +71,19 @@ public final class PageUpdate {
   /** Waits as {@link PageDropper#dropPages} does. Returns what the update costs, in nanoseconds. */
   public long run(InodePages pages, Region region, When when, Unlogged unlogged) {
     return run(pages, region, pages.lastUpdate(), when, unlogged);
+  }
+
+  /**
+   * Has the home log the changes from now on, for pages that need no comparison.
+   *
+   * @param areCurrent whether no other host can have written the file since they were read
+   */
+  public void begin(InodePages pages, Region region, BooleanSupplier areCurrent) {
+    List<RegionStat> parts = region.statOfEachPart();
+    List<Long> version = region.changesSince(List.of()).version();
+    if (areCurrent.getAsBoolean()) {
+      pages.onUpdated(new Seen(parts, version, nanos.getAsLong(), true));
+    }
   }
 
   /**

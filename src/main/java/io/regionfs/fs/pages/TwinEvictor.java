@@ -80,10 +80,9 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
       return Math.max(0, memory.heldBytes() - (long) TwinMemory.LEAST_PAGES * KernelPage.BYTES / 2);
     }
 
-    /** The page cache counts as free, and each twin is useless without its page there. */
     @Override
     public void limitTo(long bytes) {
-      memory.limitTo(bytes / 2 + TwinMemory.headroomOf(bytes / 2));
+      memory.limitTo(bytes);
     }
 
     @Override

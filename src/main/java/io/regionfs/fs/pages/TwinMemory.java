@@ -14,7 +14,8 @@ public final class TwinMemory implements AutoCloseable {
 
   private static final long MOST_OVERDRAFT_BYTES = 1 << 30;
 
-  private static final long MOST_HEADROOM_BYTES = 64 << 20;
+  /** So much is kept free, so that reads go on while pages are dropped. */
+  private static final int MOST_HEADROOM_PAGES = (64 << 20) / KernelPage.BYTES;
 
   /** So much is kept however short the host is of memory. */
   static final int LEAST_PAGES = (64 << 20) / KernelPage.BYTES;
@@ -175,13 +176,7 @@ public final class TwinMemory implements AutoCloseable {
 
   /** Whether pages should be given back now, because less than the headroom is free. */
   synchronized boolean isShort() {
-    long headroom = headroomOf((long) room * KernelPage.BYTES) / KernelPage.BYTES;
-    return usedPages > room - Math.max(1, headroom);
-  }
-
-  /** The part of a room that is kept free, so that reads go on while pages are dropped. */
-  static long headroomOf(long roomBytes) {
-    return Math.min(roomBytes / 8, MOST_HEADROOM_BYTES);
+    return usedPages > room - Math.max(1, Math.min(room / 8, MOST_HEADROOM_PAGES));
   }
 
   /**
