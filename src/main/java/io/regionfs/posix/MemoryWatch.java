@@ -69,8 +69,22 @@ public final class MemoryWatch implements AutoCloseable {
     shares.forEach(Share::watch);
   }
 
-  public synchronized Share add(Cache cache) {
-    Share share = new Share(cache, List.copyOf(shares));
+  public Share add(Cache cache) {
+    return add(cache, 1);
+  }
+
+  /**
+   * Adds a cache that has a copy of each page that programs may change. Such pages count as used,
+   * although they are in the page cache: only this node can write them back, and it needs memory
+   * for that. In a memory cgroup that is full of them, the kernel would kill the node, or have it
+   * wait for its own answers (version 1, from Linux 6.16).
+   */
+  public Share addWithPages(Cache cache) {
+    return add(cache, 2);
+  }
+
+  private synchronized Share add(Cache cache, int copies) {
+    Share share = new Share(cache, copies, List.copyOf(shares));
     shares.add(share);
     return share;
   }
@@ -78,11 +92,16 @@ public final class MemoryWatch implements AutoCloseable {
   /** The limit of one cache. Its monitor comes before the locks of all caches. */
   public final class Share {
     private final Cache cache;
+
+    /** How many bytes of memory each byte of the cache takes. */
+    private final int copies;
+
     private final List<Share> earlier;
     private volatile long dueNanos = environment.nanos();
 
-    private Share(Cache cache, List<Share> earlier) {
+    private Share(Cache cache, int copies, List<Share> earlier) {
       this.cache = cache;
+      this.copies = copies;
       this.earlier = earlier;
     }
 
@@ -116,7 +135,8 @@ public final class MemoryWatch implements AutoCloseable {
       try {
         long before = claimableBytes();
         SpareMemory spare = host.read(cache.sharedTmpfs());
-        cache.limitTo(Math.min(before, claimableBytes()) + spare.bytes());
+        long pages = shares.stream().mapToLong(Share::pageBytes).sum();
+        cache.limitTo((Math.min(before, claimableBytes()) + spare.bytes() - pages) / copies);
         validFor = spare.validFor();
       } catch (IOException e) {
         LOG.debug("The free memory is not known now", e);
@@ -124,8 +144,13 @@ public final class MemoryWatch implements AutoCloseable {
       dueNanos = environment.nanos() + validFor.toNanos();
     }
 
+    /** What the gauge takes for free. */
+    private long pageBytes() {
+      return copies == 1 ? 0 : (copies - 1) * cache.usedBytes();
+    }
+
     private long claimableBytes() {
-      return cache.usedBytes()
+      return copies * cache.usedBytes()
           + earlier.stream().mapToLong(one -> one.cache.droppableBytes()).sum();
     }
 

@@ -66,4 +66,22 @@ class MemoryWatchTest {
     assertThat(List.of(first.used, last.used)).containsExactly(keptFirst, keptLast);
     assertThat(last.limit).as("the last may displace the first").isEqualTo(inTmpfs);
   }
+
+  @ParameterizedTest
+  @CsvSource({"300, 100, 100", "260, 60, 100", "200, 0, 100", "120, 0, 60"})
+  void pagesThatProgramsMayChangeCountAsUsed(long onHost, long keptCopies, long keptTwins)
+      throws IOException {
+    Bytes copies = new Bytes();
+    Bytes twins = new Bytes();
+    try (SimulatedCluster cluster = new SimulatedCluster(SimulatedCluster.SEED);
+        MemoryWatch watch = new MemoryWatch(cluster.add(1 << 20).lent().environment())) {
+      watch.add(copies);
+      watch.addWithPages(twins);
+      watch.follow(
+          tmpfs -> new SpareMemory(onHost - copies.used - twins.used, Duration.ofMillis(50)));
+      cluster.pass(Duration.ofSeconds(1));
+    }
+    assertThat(List.of(copies.used, twins.used)).containsExactly(keptCopies, keptTwins);
+    assertThat(twins.limit).isEqualTo(onHost / 2);
+  }
 }

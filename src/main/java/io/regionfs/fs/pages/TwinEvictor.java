@@ -60,7 +60,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
 
   /** From now on twins take only the memory that the watch leaves them. */
   public void giveWayBy(MemoryWatch host) {
-    share = host.add(new Watched());
+    share = host.addWithPages(new Watched());
   }
 
   private final class Watched implements MemoryWatch.Cache {
