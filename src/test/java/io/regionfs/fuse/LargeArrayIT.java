@@ -2,6 +2,7 @@ package io.regionfs.fuse;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.posix.MountTable;
 import io.regionfs.testing.TimedOut;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.MemoryLimit;
@@ -13,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A program changes another host's array that is larger than the memory cgroup which it shares with
- * its node. Neither may hang or be killed.
+ * its node. Neither may hang or be killed. {@code .ci/full cgroup-v2} repeats this in a guest.
  */
 @Tag("full")
 @SuppressWarnings("try") // the fixture may be interrupted
@@ -27,6 +28,18 @@ class LargeArrayIT {
     try (MemoryLimit limit = new MemoryLimit(LIMIT_BYTES);
         ClusterFixture cluster = ClusterFixture.withMemory(2, LENT)) {
       moveNodeIntoJob(cluster, limit);
+      changeArray(cluster, limit);
+    }
+  }
+
+  /** A user cannot change the kernel's limit for dirty pages, which grows with the host. */
+  @Test
+  void asAUserOfALargeHost() throws Exception {
+    try (MemoryLimit limit = new MemoryLimit(LIMIT_BYTES);
+        ClusterFixture cluster = ClusterFixture.asUserWithMemory(2, "", LENT)) {
+      moveNodeIntoJob(cluster, limit);
+      String device = MountTable.now().at(cluster.mnt(2)).orElseThrow().device();
+      Files.writeString(KernelSetting.ofMount(device, "max_ratio"), "100");
       changeArray(cluster, limit);
     }
   }
