@@ -92,7 +92,10 @@ final class ChangePoller implements AutoCloseable {
   }
 
   private boolean needsFirstUpdate(InodePages pages) {
-    return !pages.wasUpdated() && followsMany(pages) && isMapped.test(pages.inode());
+    return !pages.wasUpdated()
+        && followsMany(pages)
+        && isMapped.test(pages.inode())
+        && inodes.isAttached(pages.inode());
   }
 
   /** Other hosts may change the file from now on. Does not wait. */
@@ -197,10 +200,8 @@ final class ChangePoller implements AutoCloseable {
   private long update(InodePages pages, When when) {
     try (var hold = inodes.pin(pages.inode())) {
       if (hold == null) {
-        // The pages came without the region, as those of a small file or of an earlier open do.
-        if (!isCurrent.test(pages.inode())) {
-          pages.drop(0, Long.MAX_VALUE);
-        }
+        // The pages came without the region, as those of a small file do.
+        pages.drop(0, Long.MAX_VALUE);
         return 0;
       }
       Region region = hold.inode().region();

@@ -328,6 +328,12 @@ final class OpenInodes implements AutoCloseable {
     return inode != null && inode.privileges().hasNoCapability();
   }
 
+  /** As {@link OpenInode#isAttached}; false if this node does not have the file open. */
+  boolean isAttached(InodeId id) {
+    OpenInode inode = table.get(id);
+    return inode != null && inode.isAttached();
+  }
+
   /** Whether a program has the file open. May wait for an open or a close. */
   boolean isOpen(InodeId id) {
     OpenInode inode = table.get(id);
