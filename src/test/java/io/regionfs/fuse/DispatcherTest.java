@@ -498,7 +498,7 @@ class DispatcherTest {
       dispatcher.serve(request, reply);
       ByteBuffer answer = channel.reply();
       if (opcode != 36) { // an INTERRUPT may get EAGAIN or nothing
-        boolean silent = opcode == 2 || opcode == 42;
+        boolean silent = opcode == 2 || opcode == 41 || opcode == 42;
         assertThat(answer == null).as("no reply to opcode %s", opcode).isEqualTo(silent);
       }
       assertThat(channel.reply()).isNull();
