@@ -414,7 +414,7 @@ final class FileHandlers implements AutoCloseable {
       writePages(in, opened, offset, length);
       sendWritten(out, length);
     } else {
-      Runnable write = () -> write(in, opened, offset, length, () -> sendWritten(out, length));
+      Runnable write = () -> write(in, out, opened, offset, length);
       whileChanging(
           opened,
           wentThroughPages(opened, flags)
@@ -439,7 +439,7 @@ final class FileHandlers implements AutoCloseable {
   /** Pages are written back to their own offset, even if the file was opened with O_APPEND. */
   private static void writePages(Request in, Opened opened, long offset, int length) {
     if (opened.cache != null) {
-      opened.cache.onStores();
+      opened.cache.onStores(offset + length);
     }
     try {
       opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
@@ -455,7 +455,8 @@ final class FileHandlers implements AutoCloseable {
         && (writeFlags & (Write.FROM_CACHE | Write.HAS_LOCK_OWNER)) == 0;
   }
 
-  private void write(Request in, Opened opened, long offset, int length, Runnable answer) {
+  private void write(Request in, Reply out, Opened opened, long offset, int length) {
+    Runnable answer = () -> sendWritten(out, length);
     OpenFile file = opened.file;
     failedWrites.usedWith(in.int64(Handle.HANDLE), in.int32(Write.OPEN_FLAGS));
     boolean written = false;
@@ -464,8 +465,13 @@ final class FileHandlers implements AutoCloseable {
     boolean throughPages = wentThroughPages(opened, in.int32(Write.WRITE_FLAGS));
     PageRequest range = new PageRequest(offset, length, in.thread(), in.number());
     SizeKeeper size = opened.beforeChange(in.thread(), throughPages);
-    if (size != null && throughPages) {
+    if (size != null && opened.cache != null && throughPages) {
       size.beforeCachedWrite(range);
+      if (opened.cache.mustBeRepeated(range, in.buffer().address() + in.inBuffer(Write.DATA))) {
+        opened.onChanged(); // the pages have its other bytes
+        out.error(Errno.EINTR);
+        return;
+      }
     }
     opened.beforeDirect(offset, reach);
     try {

@@ -29,6 +29,7 @@ final class CachedFile {
   final Kernel kernel;
   final KernelFile size;
   final SizeKeeper keeper;
+  final ZeroedWrites zeroed;
 
   /** The requests in {@link CachedFiles#whileChanging}. */
   final AtomicInteger changes = new AtomicInteger();
@@ -105,6 +106,7 @@ final class CachedFile {
     this.kernel = mount.new OfFile(this);
     this.size = new KernelFile(kernel);
     this.keeper = new SizeKeeper(size, kernel);
+    this.zeroed = new ZeroedWrites(size, keeper);
   }
 
   boolean isMapped() {

@@ -291,9 +291,15 @@ public final class PageCache {
       }
     }
 
-    /** The kernel writes back stores into a mapping. */
-    public void onStores() {
+    /** The kernel writes back stores into a mapping, up to this offset. */
+    public void onStores(long end) {
       state.wasStoredInto = true;
+      state.zeroed.onWriteBack(end);
+    }
+
+    /** As {@link ZeroedWrites#mustBeRepeated}. */
+    public boolean mustBeRepeated(PageRequest write, long bytes) {
+      return state.zeroed.mustBeRepeated(write, bytes, state.wasStoredInto || state.isMapped());
     }
 
     private void resumePages(Attributes known, long generation) {

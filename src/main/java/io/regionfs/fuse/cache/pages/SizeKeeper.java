@@ -185,6 +185,14 @@ public final class SizeKeeper {
     state.forgetRises();
   }
 
+  /**
+   * Drops a page, after its write-back. The caller's own write may hold it, so the wait is short.
+   */
+  void awaitWriteBackAt(long offset) {
+    long start = kernel.now();
+    aside(() -> kernel.drop(offset, offset + 1), () -> kernel.now() - start > BRIEF_NANOS);
+  }
+
   /** Answers that write, which the home has. */
   public void answerCachedWrite(PageRequest write, Runnable updateTwins, Runnable answer) {
     if (state.reads.mayOverlap(write.offset(), write.end(), write.thread())) {
