@@ -68,6 +68,12 @@ public final class FileNames {
     return path.substring(0, name) + DIGITS.matcher(path.substring(name)).replaceAll("\0");
   }
 
+  /** Whether the paths differ only in the numbers of their directories. */
+  public static boolean areNamesakes(String path, String other) {
+    return path.substring(parent(path).length()).equals(other.substring(parent(other).length()))
+        && stem(parent(path)).equals(stem(parent(other)));
+  }
+
   /** Whether the paths part at siblings whose names differ only in their numbers. */
   public static boolean partAtNumbers(String path, String other) {
     return upwards(path)

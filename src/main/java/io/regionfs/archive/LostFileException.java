@@ -10,6 +10,6 @@ public final class LostFileException extends IOException {
   public LostFileException(String name) {
     super(
         (name.isEmpty() ? "the directory" : NativeText.shown(name))
-            + " cannot be read: Input/output error: if its host is only slow or cut off, wait for it; if the host is lost, save again, or move the checkpoint that the file belongs to out of the directory; 'regionfs load' into a new directory gives the last stored one");
+            + " cannot be read: Input/output error: if its host is only slow or cut off, wait for it; if the host is lost, save again; if the directory has an earlier checkpoint, you can move the one that the file belongs to out of the directory; otherwise persist nothing, and the next job or 'regionfs load' gets the last stored one");
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.persist;
 
+import static io.regionfs.archive.FileNames.areNamesakes;
 import static io.regionfs.archive.FileNames.isIn;
 import static io.regionfs.archive.FileNames.parent;
 import static io.regionfs.archive.FileNames.partAtNumbers;
@@ -112,10 +113,12 @@ final class SaveRules {
   Optional<String> unmarked() {
     List<Seen> markers = only(seen.values(), one -> one.isMarker);
     var directories = only(seen.values(), one -> one.isDirectory && !markers.isEmpty());
+    var marked = setOf(markers.stream().flatMap(one -> upwards(one.name)).toList(), at -> at);
+    var bare = only(directories, one -> !marked.contains(one.name));
     return directories.stream().collect(groupingBy(one -> stem(one.name))).values().stream()
         .map(twins -> Collections.max(twins, comparing(one -> one.name, FileNames.BY_NUMBERS)))
         .filter(last -> markers.stream().anyMatch(m -> precedes(m, last)))
-        .filter(last -> markers.stream().noneMatch(one -> isIn(one.name, last.name)))
+        .filter(last -> only(bare, at -> areNamesakes(at.name, last.name)).equals(List.of(last)))
         .max(comparing(one -> one.modified))
         .map(one -> one.name);
   }

@@ -93,6 +93,18 @@ class StabilityTest extends PersistFixture {
     assertThat(Generation.numbers(target)).hasSize(2);
   }
 
+  @Test
+  void aRankThatNeverHasTheMarkerIsNotLeftOut() throws IOException {
+    rule = new QuietRule(HOUR, new Exclusions(List.of("done")));
+    for (String step : List.of("step-1", "step-2")) {
+      write(step + "/rank0/done", 10);
+      write(step + "/rank1/shard", LARGE);
+      Files.setLastModifiedTime(tree.resolve(step + "/rank1"), FileTime.from(written));
+    }
+    pass(JobState.SUCCEEDED);
+    assertThat(resumed(HOUR).skips()).isFalse();
+  }
+
   @ParameterizedTest
   @CsvSource({"false,QUIET", "true,RECENT"})
   void aLastPassIsConfirmedUnlessItsSaveHasGoneOn(boolean goesOn, Stability state)

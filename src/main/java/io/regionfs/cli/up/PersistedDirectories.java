@@ -155,7 +155,7 @@ final class PersistedDirectories implements AutoCloseable {
       return "";
     }
     omitted.addAll(failed.leftOut());
-    return "; to go on without the files that the target has lost, run: %s; if the job needs them, choose another generation with: %s"
+    return "; to go on without the files that the target has lost, run: %s; if the job needs them, add their checkpoint's directory with --without, or choose another generation with: %s"
         .formatted(
             options.resumeCommand(failed.target(), failed.manifest().generation(), omitted),
             options.resumeCommand(failed.target(), "N", List.of()));

@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
  */
 public final class Journals {
   /** Those of SQLite, and of DuckDB. */
-  private static final List<String> SUFFIXES = List.of("-journal", "-wal", "-shm", ".wal");
+  static final List<String> SUFFIXES = List.of("-journal", "-wal", "-shm", ".wal");
 
   private Journals() {}
 

@@ -114,6 +114,34 @@ final class MountLinks {
     return Optional.of(real);
   }
 
+  /**
+   * A database keeps its {@link Journals} beside the file that a link leads to. They get links of
+   * their own in the mount, so that they are copied with it.
+   *
+   * @return the suffixes of the new links
+   */
+  List<String> linkJournals(String name, String real) throws SystemCallException {
+    List<String> linked = new ArrayList<>();
+    for (String suffix : Journals.SUFFIXES) {
+      String path = top + name.substring(1) + suffix;
+      if (exists(real + suffix) && !exists(path)) {
+        FilesAt.makeSymlink(real + suffix, FilesAt.AT_FDCWD, path);
+        changes.put(name + suffix, FOLLOWED);
+        linked.add(suffix);
+      }
+    }
+    return linked;
+  }
+
+  private static boolean exists(String path) {
+    try {
+      var unused = FilesAt.stat(path);
+      return true;
+    } catch (SystemCallException e) {
+      return e.errno() == EIO;
+    }
+  }
+
   private void remark(String name, String reason) {
     remarks.add(
         "%s%s stays a link into the mount: it %s"

@@ -85,7 +85,10 @@ final class TreeListing {
       }
       MountLinks links = new MountLinks(source);
       for (Link link = symlinks.poll(); link != null; link = symlinks.poll()) {
-        follow(link.name, links.decide(link.name, link.root));
+        Optional<String> real = links.decide(link.name, link.root);
+        if (real.isPresent()) {
+          follow(link.name, real.get(), links);
+        }
         progress.incrementAndGet();
       }
       return tree(links.changes(), links.remarks());
@@ -106,20 +109,21 @@ final class TreeListing {
         vanished);
   }
 
-  private void follow(String name, Optional<String> real) throws IOException, InterruptedException {
-    if (real.isEmpty()) {
-      return;
-    }
+  private void follow(String name, String real, MountLinks links)
+      throws IOException, InterruptedException {
     files.remove(name);
-    FileStat stat = FilesAt.stat(real.get());
+    FileStat stat = FilesAt.stat(real);
     if (stat.isFile()) {
       String stamp = stat.inode() + ":" + stat.modified() + ":" + stat.mode();
       addFile(name, name, stat.size(), stat.allocatedBytes() == 0, stamp);
+      for (String suffix : links.linkJournals(name, real)) {
+        follow(name + suffix, real + suffix, links);
+      }
       return;
     }
     directories.add(name);
     // A Path cannot have every name, but that of a descriptor.
-    int directory = FilesAt.openDirectory(real.get());
+    int directory = FilesAt.openDirectory(real);
     try {
       find(Path.of("/proc/" + ProcessHandle.current().pid() + "/fd/" + directory), name);
     } finally {

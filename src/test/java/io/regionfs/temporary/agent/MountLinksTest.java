@@ -78,6 +78,21 @@ class MountLinksTest {
   }
 
   @Test
+  void aLinkedDatabaseArrivesWithItsJournal(@TempDir Path top) throws Exception {
+    Path mount = top.resolve("mount");
+    Path results = Files.createDirectories(mount.resolve("results"));
+    Files.createSymbolicLink(results.resolve("best"), Files.writeString(mount.resolve("db"), "1"));
+    Files.writeString(mount.resolve("db-wal"), "2");
+    Path target = Files.createDirectory(top.resolve("target"));
+
+    assertThat(new LocalStaging(mount).out(results, target)).isEmpty();
+    Files.move(mount, top.resolve("gone"));
+
+    assertThat(target.resolve("best")).hasContent("1");
+    assertThat(target.resolve("best-wal")).hasContent("2");
+  }
+
+  @Test
   void linksThatNeedNoCopyStayLinks(@TempDir Path top) throws Exception {
     Path mount = top.resolve("mount");
     Path results = Files.createDirectories(mount.resolve("results/step-1")).resolveSibling("");
