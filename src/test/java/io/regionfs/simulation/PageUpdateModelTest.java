@@ -246,6 +246,24 @@ class PageUpdateModelTest extends WorstMoments {
   }
 
   @Test
+  void aComparisonAmidAnOpenToStoreLeavesNoPageWithoutATwin() {
+    start("replicas", "1", "none", Program.O_RDONLY);
+    OpenFile storing = open(mapper.node(), file);
+    mapping.use(storing);
+    KeptPages kept = mapper.files().keptPages();
+    assertThat(kept.tryUpdate(file)).isTrue(); // the first compares all
+    assertThat(kept.tryUpdateToStore(file, kept.cached(file))).isTrue();
+    scan();
+
+    write(new Program(home.node()), open(home.node(), file), 0, 1);
+    mapping.store((long) WORDS / 4 * Long.BYTES, -1);
+    expect(WORDS / 4, 1, -1);
+    mapper.files().refresh(file);
+
+    scan();
+  }
+
+  @Test
   void pagesGetTwinsFromTheKernelWhenTheFileIsOpenedToStore() {
     start("replicas", "1", "none", Program.O_RDONLY);
     Program program = new Program(home.node());

@@ -43,8 +43,8 @@ import org.jspecify.annotations.Nullable;
  *       without one need no twins. The first such open drops them, or runs a {@link PageAdoption}.
  * </ul>
  *
- * <p>A page is <em>recorded</em> if it has a twin, or else a digest ({@link ReadPages}). {@link
- * OutdatedPages} keeps such a page while it is equal to the file's.
+ * <p>A page is <em>recorded</em> if it has a twin. While no program can store, a digest ({@link
+ * ReadPages}) is enough. {@link OutdatedPages} keeps such a page while it is equal to the file's.
  *
  * <p>The monitor is held to copy and compare pages, never while a thread waits for a home or for
  * memory.
@@ -594,7 +594,7 @@ public final class InodePages {
       return OptionalLong.of(
           twins.zeroedFrom(page) < PAGE ? PageDigest.NONE : digest.of(twin, PAGE));
     }
-    long known = digests.digest(page);
+    long known = writable ? PageDigest.NONE : digests.digest(page);
     return known == PageDigest.NONE ? OptionalLong.empty() : OptionalLong.of(known);
   }
 
