@@ -259,8 +259,12 @@ abstract class SharedPagesContract extends ClusterContract {
         assertThat(cache.load((long) i * PAGE)).isEqualTo((byte) 'x');
       }
       assertThat(cache.kept()).isEqualTo(pages);
+      Files other = new Files(node(1));
+      try (OpenFile file = other.open(inode, O_RDWR)) {
+        other.write(file, PAGE, "y");
+      }
       node.refresh(inode);
-      assertThat(cache.kept()).as("they have digests").isEqualTo(pages);
+      assertThat(cache.load(PAGE)).isEqualTo((byte) 'y');
     }
   }
 
