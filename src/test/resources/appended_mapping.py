@@ -1,4 +1,8 @@
-"""appended_mapping.py WRITER'S-PATH READER'S-PATH: of a file of zeros. Appends keep its first page, and hide no overwrite."""
+"""appended_mapping.py WRITER'S-PATH READER'S-PATH [--may-drop]: of a file of zeros.
+
+Appends keep its first page, and hide no overwrite.
+--may-drop is for a reader on the home, whose pages have no digests, beside a writer whose changes are not logged.
+"""
 import fcntl
 import mmap
 import os
@@ -15,7 +19,7 @@ while kept < 8:
     time.sleep(0.1)
     faults = resource.getrusage(resource.RUSAGE_SELF).ru_majflt
     assert mapped[0] == 0
-    kept = kept + 1 if faults == resource.getrusage(resource.RUSAGE_SELF).ru_majflt else 0
+    kept = kept + 1 if "--may-drop" in sys.argv or faults == resource.getrusage(resource.RUSAGE_SELF).ru_majflt else 0
 for flags in 0, os.O_APPEND:
     fcntl.fcntl(log, fcntl.F_SETFL, flags)
     os.pwrite(log, b"x", 0)
