@@ -206,13 +206,13 @@ class SlurmJobIT {
           cd "$REGIONFS_MOUNT/checkpoints"
           [ "$SLURM_PROCID" = 0 ] || exit 0
           if [ -e latest ]; then echo "job $SLURM_JOB_ID resumes from $(cat latest)"; exit; fi
-          echo weights >trainer_state.json; ln -s "$PWD/trainer_state.json" latest; sync .
+          ln -s "$PWD/trainer_state.json" latest; sleep 0.1; echo weights >trainer_state.json; sync .
           trap '' TERM; while :; do ls >/dev/null; sleep 0.1; done
           """;
       BatchJob job = new BatchJob(hosts, train);
       job.edit("--grace 5m", "--grace 5m --persist-every 1s");
       job.submit();
-      Polling.awaitPassed(() -> job.run("grep -rq latest saved/manifests"));
+      Polling.awaitPassed(() -> job.run("test -s saved/current/trainer_state.json"));
       hosts.on("gpu01", "kill -KILL $(cat /tmp/regionfs-up-*/replica/lock)").succeeded();
       job.awaitLog("the only metadata replica, on gpu01, has died");
       job.resume();
