@@ -212,7 +212,7 @@ class SlurmJobIT {
       BatchJob job = new BatchJob(hosts, train);
       job.edit("--grace 5m", "--grace 5m --persist-every 1s");
       job.submit();
-      Polling.awaitPassed(() -> job.run("test -s saved/current/trainer_state.json"));
+      Polling.awaitPassed(() -> job.run("grep -q weights saved/current/trainer_state.json"));
       hosts.on("gpu01", "kill -KILL $(cat /tmp/regionfs-up-*/replica/lock)").succeeded();
       job.awaitLog("the only metadata replica, on gpu01, has died");
       job.resume();
