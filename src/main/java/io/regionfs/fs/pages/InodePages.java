@@ -54,6 +54,9 @@ public final class InodePages {
 
   private static final Duration PATIENCE = Duration.ofSeconds(1);
 
+  /** Evicted ranges up to this length come from random accesses, and have few changed pages. */
+  private static final int SCATTERED_BYTES = 256 << 10;
+
   private final InodeId inode;
   private final TwinEvictor evictor;
 
@@ -766,7 +769,9 @@ public final class InodePages {
     if (range == null) {
       return false;
     }
-    writeBack(kernel, range); // a drop would send a request for each changed page
+    if (range.length() > SCATTERED_BYTES) {
+      writeBack(kernel, range); // a drop would send a request for each changed page
+    }
     drop(kernel, range.from(), range.to());
     return true;
   }
