@@ -48,8 +48,8 @@ def draw(groups: dict[str, list[Bar]]) -> str:
 
     even = x_of(0)
     shapes = [
-        text(8, 18, "Speed-up over the fastest peer", "title"),
-        text(even - 8, 18, "← peer is faster", "note", "end"), text(even + 8, 18, "RegionFS is faster →", "note")]
+        text(8, 18, "Speed-up over the fastest rival", "title"),
+        text(even - 8, 18, "← rival is faster", "note", "end"), text(even + 8, 18, "RegionFS is faster →", "note")]
     for power in range(low, high + 1):
         x = x_of(power)
         shapes.append(text(x, TOP - 8, f"{2 ** power}×" if power >= 0 else f"1/{2 ** -power}", "note", "middle"))
@@ -79,11 +79,16 @@ class Panel:
     theirs: dict[int, float]
 
 
+def axis_to(longest: float) -> range:
+    """The marks of a linear axis from 0: at most five round steps."""
+    step = next(step for power in range(9) for digit in (1, 2, 5) if 5 * (step := digit * 10 ** power) >= longest)
+    return range(0, step * math.ceil(longest / step) + 1, step)
+
+
 def panel_at(left: int, panel: Panel) -> list[str]:
     """Both axes are linear, and time begins at 0."""
-    longest = max(*panel.ours.values(), *panel.theirs.values())
-    step = next(step for power in range(9) for digit in (1, 2, 5) if 5 * (step := digit * 10 ** power) >= longest)
-    most, bottom = step * math.ceil(longest / step), PANEL_HEIGHT - 44
+    marks = axis_to(max(*panel.ours.values(), *panel.theirs.values()))
+    most, bottom = marks[-1], PANEL_HEIGHT - 44
 
     def x_of(hosts: int) -> float:
         return left + 52 + (WIDTH / 2 - 110) * (hosts - 1) / (max(panel.ours) - 1)
@@ -94,7 +99,7 @@ def panel_at(left: int, panel: Panel) -> list[str]:
     right = x_of(max(panel.ours))
     shapes = [text(left + 8, 20, panel.title, "title"), text((x_of(1) + right) / 2, bottom + 34, "hosts", "note", "middle")]
     shapes += [text(x_of(hosts), bottom + 18, str(hosts), "note", "middle") for hosts in panel.ours]
-    for seconds in range(0, most + 1, step):
+    for seconds in marks:
         shapes += [
             f'<path class="grid" d="M{x_of(1):.0f} {y_of(seconds):.0f}H{right:.0f}"/>',
             text(x_of(1) - 10, y_of(seconds) + 4, f"{seconds} s", "note", "end")]
@@ -121,11 +126,15 @@ class Duration:
     pale_seconds: float
 
 
-def durations_at(left: int, title: str, cases: dict[str, list[Duration]]) -> list[str]:
+def durations_at(left: int, bottom: int, title: str, cases: dict[str, list[Duration]]) -> list[str]:
     """The last job of each case is that of RegionFS."""
-    longest = max(job.seconds for jobs in cases.values() for job in jobs)
-    start, scale = left + 150, (WIDTH / 2 - 210) / longest
+    marks = axis_to(max(job.seconds for jobs in cases.values() for job in jobs))
+    start, scale = left + 150, (WIDTH / 2 - 200) / marks[-1]
     shapes, y = [text(left + 8, 20, title, "title")], 22
+    shapes.append(f'<path class="even" d="M{start} {bottom}H{start + scale * marks[-1]:.0f}"/>')
+    for seconds in marks:
+        x = start + scale * seconds
+        shapes += [f'<path class="grid" d="M{x:.0f} 50V{bottom + 4}"/>', text(x, bottom + 16, f"{seconds:,} s", "note", "middle")]
     for case, jobs in cases.items():
         y += LINE + 8
         shapes.append(text(left + 8, y, case, "note"))
@@ -143,6 +152,7 @@ def durations_at(left: int, title: str, cases: dict[str, list[Duration]]) -> lis
 
 def draw_durations(panels: dict[str, dict[str, list[Duration]]], legend: str) -> str:
     """Two panels by their titles, each with its own scale."""
-    height = 56 + max(sum(LINE * (1 + len(jobs)) + 8 for jobs in cases.values()) for cases in panels.values())
-    shapes = [shape for left, panel in zip((0, WIDTH // 2), panels.items()) for shape in durations_at(left, *panel)]
+    bottom = 32 + max(sum(LINE * (1 + len(jobs)) + 8 for jobs in cases.values()) for cases in panels.values())
+    height = bottom + 48
+    shapes = [shape for left, panel in zip((0, WIDTH // 2), panels.items()) for shape in durations_at(left, bottom, *panel)]
     return picture(height, [*shapes, text(8, height - 8, legend, "note")])

@@ -23,8 +23,7 @@ def section(figures: Figures) -> list[str]:
          number(values["tmpfs_s"])]
         for row, values in measured(figures).items()]
     note = (
-        "An ordinary user's programs map files of another host, [under a memory limit](#the-memory-benchmark). The goals are "
-        "1.5 times the speed of MooseFS in each row, and at most 2.2 bytes on the wire for each useful one in the map-reduce. "
+        "An ordinary user's programs map files of another host, [under a memory limit](benchmarks.md#the-memory-benchmark). "
         "*Failed* means that the program got a wrong result, was killed, or stalled.")
     head = ["Program", "RegionFS, s", "MooseFS, s", "Speed-up", "Bytes on the wire for a useful one: RegionFS; MooseFS",
             "`/dev/shm` without a limit, s"]
@@ -36,4 +35,4 @@ def headline(figures: Figures) -> list[list[str]]:
     if not ratios:
         return []
     speed = f"{statistics.geometric_mean(ratios):.1f}× (mean of {len(ratios)}; worst {times(min(ratios))})"
-    return [["Programs that use other hosts' memory under a memory limit, without root", "MooseFS", speed]]
+    return [["Programs that use other hosts' memory under a memory limit", "MooseFS", speed]]

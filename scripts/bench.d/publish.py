@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the figures of 'scripts/bench --json FILE' into docs/performance.md and README.md, and draws their charts.
+"""Writes the figures of 'scripts/bench --json FILE' into the manual and the README, and draws their charts.
 
 Each part in the files replaces that part in scripts/bench.d/published.json. The other parts stay, with their commit and machine.
 """
@@ -184,36 +184,45 @@ def summary(groups: Groups) -> str:
     for title, rows in groups.items():
         lines.append(line(title, rows))
         lines += [line(f"The same without root, imitating Linux {release}", rows, f"user_{release}") for release in USERS]
-    head = ["Workloads", "Speed-up", "On a new cluster", "Over peers without caches", "RegionFS is slower in", "Worst case"]
-    return f"{table(head, [each for each in lines if each])}\n\n![Speed-up over the fastest peer, for each workload](peers.svg)"
+    head = ["Workloads", "Speed-up", "On a new cluster", "Over rivals without caches", "RegionFS is slower in", "Worst case"]
+    return f"{table(head, [each for each in lines if each])}\n\n![Speed-up over the fastest rival, for each workload](peers.svg)"
 
 
 def use(figures: Figures, flow: str) -> str:
     return times(figures[f"uses_{flow}_{USER}"]["ratio"])
 
 
+def mean_of_group(groups: Groups, member: str, ours: str) -> str:
+    ratios = []
+    for row in groups[section_of(member).title]:
+        if not (ratio := row.over_peers(ours)):
+            raise Refusal(f"{row.name} has no figure for {ours}, but a mean must cover all: measure again")
+        ratios.append(ratio)
+    return f"{mean(ratios)} (mean of {len(ratios)}; worst {times(min(ratios))})"
+
+
 def headlines(figures: Figures, groups: Groups) -> str:
-    """The README's figures."""
+    """The figures of the README's first screen."""
+    return table(["Without root", "Compared with", "Speed"], [
+        ["Eight hosts read model weights, over links of 100 Mbit/s", "each copies from one server",
+         times(figures["scaling_weights_8"]["ratio"])],
+        *memory_page.headline(figures),
+        ["Programs on one host, such as `git` and SQLite", "the fastest of GlusterFS, MooseFS and sshfs",
+         mean_of_group(groups, "programs_sed", USER)]])
 
-    def group(member: str, ours: str) -> str:
-        ratios = []
-        for row in groups[section_of(member).title]:
-            if not (ratio := row.over_peers(ours)):
-                raise Refusal(f"{row.name} has no figure for {ours}, but a mean must cover all: measure again")
-            ratios.append(ratio)
-        return f"{mean(ratios)} (mean of {len(ratios)}; worst {times(min(ratios))})"
 
-    peers = table(["Use", "Compared with", "Speed"], [
-        ["Programs on one host, such as `git` and SQLite, without root",
-         "the fastest of GlusterFS, MooseFS and sshfs", group("programs_sed", USER)],
+def losses(figures: Figures, groups: Groups) -> str:
+    """The README's table of the uses in which RegionFS tends to be slower."""
+    return table(["Use", "Compared with", "Speed"], [
         ["Jobs on 2 hosts that share one directory, as root", "the faster of GlusterFS and MooseFS",
-         group("jobs_two_log", "regionfs")], *memory_page.headline(figures)])
-    checkpoint, weights, first, second = (
-        use(figures, flow) for flow in ("checkpoint_write", "weights", "cache_epoch", "cache_epoch_again"))
-    return (
-        f"{peers}\n\nA host's own `/dev/shm` is faster. Without root, RegionFS reaches {checkpoint} its speed for writing a "
-        f"checkpoint, and {weights} for sending and mapping weights.\nA loop that only reads cached samples reaches {first} "
-        f"in the first epoch, and {second} in the second.")
+         mean_of_group(groups, "jobs_two_log", "regionfs")],
+        training_page.loss(figures),
+        ["Write a checkpoint", "the host's own `/dev/shm`", use(figures, "checkpoint_write")],
+        ["Send weights to one host over a fast link, and map them", "a copy into its `/dev/shm`", use(figures, "weights")],
+        ["A loop that only reads cached samples: first and second epoch", "a finished copy in each host's `/dev/shm`",
+         f"{use(figures, 'cache_epoch')}; {use(figures, 'cache_epoch_again')}"],
+        ["Send a checkpoint from eight hosts to a bucket", "rclone on each host",
+         times(figures["scaling_checkpoint_8"]["ratio"])]])
 
 
 def alternatives(figures: Figures) -> list[str]:
@@ -262,7 +271,7 @@ def uses(figures: Figures) -> list[str]:
             users = [cell(f"uses_{flow}_user_{release}") for release in USERS]
             lines.append([label, cell(root, "tmpfs"), cell(root), *users, cell(root, peer)])
     section = section_of("uses_weights_root")
-    head = ["Step", "`/dev/shm`", "Root", *(f"User, Linux {release}" for release in USERS), "Fastest peer"]
+    head = ["Step", "`/dev/shm`", "Root", *(f"User, Linux {release}" for release in USERS), "Fastest rival"]
     return [f"## {section.title}", section.note, table(head, lines)] if lines else []
 
 
@@ -271,8 +280,8 @@ def jobs(rows: Sequence[Row]) -> list[str]:
     if not cells:
         return []
     note = (
-        "All hosts work in one directory. The chart compares these times with the peers', which run with their defaults, "
-        "or without caches if they get a job wrong otherwise.")
+        "All hosts work in one directory. [The chart](peers.svg) compares these times with the rivals', which run with their "
+        "defaults, or without caches if they get a job wrong otherwise.")
     clusters = [cluster for cluster in JOB_CLUSTERS if any(f"jobs_{cluster}_{job}" in cells for job in JOBS)]
     return ["## Jobs of several hosts", note, table(
         ["Job", *(f"{JOB_CLUSTERS[cluster]}, seconds" for cluster in clusters)],
@@ -286,8 +295,9 @@ def programs(rows: Sequence[Row]) -> list[str]:
         if "peer" in row.values and not row.name.startswith("jobs_") and (row.speed_up < 1 or row.name in ALWAYS_SHOWN):
             units.setdefault(HEADINGS.get(row.unit, row.unit), []).append(
                 [row.workload, row.figure("regionfs"), row.figure(row.values["peer"]), times(row.speed_up)])
-    return ["## Programs and transfers", "These tables have root's losses and some gains. The chart has all workloads.", *(
-        table(["Workload", f"RegionFS, {unit}", f"Fastest peer, {unit}", "Speed-up"], lines) for unit, lines in units.items())]
+    note = "These tables have root's losses and some gains. [The chart](peers.svg) has all workloads."
+    return ["## Programs and transfers", note, *(
+        table(["Workload", f"RegionFS, {unit}", f"Fastest rival, {unit}", "Speed-up"], lines) for unit, lines in units.items())]
 
 
 def features(rows: Sequence[Row]) -> list[str]:
@@ -309,11 +319,14 @@ def origins(parts: Parts) -> str:
     return "\n".join(f"- {origin}: {', '.join(sorted(names))}" for origin, names in commands.items())
 
 
-def page(figures: Figures, rows: Sequence[Row], groups: Groups, runs: str) -> str:
+def overview(figures: Figures, groups: Groups) -> str:
+    return "\n\n".join([summary(groups), *training_page.section(figures), *memory_page.section(figures), *alternatives(figures)])
+
+
+def details(figures: Figures, rows: Sequence[Row], runs: str) -> str:
     return "\n\n".join([
-        summary(groups), *training_page.section(figures), *memory_page.section(figures), *alternatives(figures), *uses(figures),
-        *jobs(rows), *programs(rows), *features(rows),
-        "The figures come from these runs of `scripts/bench`:", runs])
+        *training_page.details(figures), *uses(figures), *jobs(rows), *programs(rows), *features(rows),
+        "## Runs", "The figures come from these runs of `scripts/bench`:", runs])
 
 
 def bar(row: Row) -> chart.Bar:
@@ -321,12 +334,16 @@ def bar(row: Row) -> chart.Bar:
     return chart.Bar(row.workload.replace("`", ""), row.speed_up, f"{times(row.speed_up)} {peer}")
 
 
-def with_figures(file: Path, figures: str) -> str:
-    before, _, rest = file.read_text(encoding="utf-8").partition(BEGIN)
-    _, end, after = rest.partition(END)
-    if not end:
-        raise Refusal(f"{file} has lost its marks: put the lines {BEGIN.strip()} and {END.strip()} around its figures")
-    return f"{before}{BEGIN}{figures}\n\n{END}{after}"
+def with_figures(file: Path, *blocks: str) -> str:
+    """The file's text with one block between each pair of marks."""
+    done, rest = "", file.read_text(encoding="utf-8")
+    for block in blocks:
+        before, _, rest = rest.partition(BEGIN)
+        _, end, rest = rest.partition(END)
+        if not end:
+            raise Refusal(f"{file} has lost its marks: put the lines {BEGIN.strip()} and {END.strip()} around its figures")
+        done += f"{before}{BEGIN}{block}\n\n{END}"
+    return done + rest
 
 
 def publish(files: Sequence[Path], top: Path) -> None:
@@ -336,11 +353,12 @@ def publish(files: Sequence[Path], top: Path) -> None:
     figures = figures_of(parts)
     rows = rows_of(figures)
     groups = compare(rows)
-    performance, readme = top / "docs/performance.md", top / "README.md"
+    performance, benchmarks, readme = top / "docs/performance.md", top / "docs/benchmarks.md", top / "README.md"
     texts = {
         top / STORE: json.dumps(parts, indent=1) + "\n",
-        performance: with_figures(performance, page(figures, rows, groups, origins(parts))),
-        readme: with_figures(readme, headlines(figures, groups)),
+        performance: with_figures(performance, overview(figures, groups)),
+        benchmarks: with_figures(benchmarks, details(figures, rows, origins(parts))),
+        readme: with_figures(readme, headlines(figures, groups), losses(figures, groups)),
         top / "docs/scaling.svg": scaling(figures),
         top / "docs/training.svg": training_page.picture(figures),
         top / "docs/peers.svg": chart.draw({title: [bar(row) for row in group] for title, group in groups.items()})}

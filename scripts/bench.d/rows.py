@@ -40,7 +40,7 @@ WORKLOADS = {
     "remove": "`rm -r` of a remote tree",
     "unpack": "`tar -x` into another host's directories",
     "sort": "`sort` of 30 MB, with temporary files",
-    "append": "append 20,000 lines to a remote log (peers only buffer them)",
+    "append": "append 20,000 lines to a remote log (rivals only buffer them)",
     "append_sync": "append 5,000 lines with `O_SYNC`",
     "flock": "open, `flock` and close a remote file 2,000 times",
     "transactions": "SQLite, 300 commits to a local database",

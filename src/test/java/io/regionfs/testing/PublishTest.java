@@ -16,6 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 @SuppressWarnings("NullAway.Init") // JUnit sets the directory
 class PublishTest {
   private static final String PAGE = "docs/performance.md";
+  private static final String DETAILS = "docs/benchmarks.md";
   private static final String README = "README.md";
   private static final String CHART = "docs/peers.svg";
   private static final String TRAINING = "docs/training.svg";
@@ -39,7 +40,7 @@ class PublishTest {
 
   @BeforeEach
   void copyPages() throws Exception {
-    for (String name : List.of(PAGE, README, CHART, STORE)) {
+    for (String name : List.of(PAGE, DETAILS, README, CHART, STORE)) {
       Files.createDirectories(top.resolve(name).getParent());
       Files.copy(Path.of(name), top.resolve(name));
     }
@@ -49,13 +50,14 @@ class PublishTest {
   void timesAndRatesAreComparedWithTheFastestPeer() throws Exception {
     assertThat(publish(figures("abc1234", COMPARED)).exit()).isZero();
 
-    assertThat(read(PAGE))
+    assertThat(read(DETAILS))
         .contains("2026-01-02 at commit abc1234, on a machine: `programs --rounds 3`")
         .contains("| SQLite, 20,000 lookups | 0.5 (20%) | 2 | 4× |")
         .contains("in one directory | 1,000 | 2,000 | 0.5× |")
-        .contains("| 1 of 2 | 0.25×: append 20,000 lines")
-        .contains("## What limits the speed");
+        .contains("## How it is measured");
     assertThat(read(PAGE))
+        .contains("| 1 of 2 | 0.25×: append 20,000 lines")
+        .contains("## What limits the speed")
         .contains(
             "| Programs on one host | 1.0× | 0.5× |",
             "| The same without root, imitating Linux 6.8 | 0.5× |",
@@ -86,7 +88,7 @@ class PublishTest {
         .contains(
             "| Jobs on 2 hosts | 2.0× | 0.5× | 3.0× | 0 of 1 |",
             "| Jobs on 8 hosts | 4.0× | 2.0× | 4.0× |");
-    assertThat(read(PAGE)).contains("| appends to one log | 1 (10%) |");
+    assertThat(read(DETAILS)).contains("| appends to one log | 1 (10%) |");
     assertThat(read(README)).contains("| 2.0× (mean of 1; worst 2×) |");
   }
 
@@ -102,12 +104,14 @@ class PublishTest {
         "uses_checkpoint_write_user_6.8": {"ratio": 0.3, "regionfs_MiB": 64, "tmpfs_MiB": 64}
         """;
     assertThat(publish(figures("abc1234", uses)).exit()).isZero();
-    assertThat(read(PAGE))
+    assertThat(read(DETAILS))
         .containsOnlyOnce("send weights")
-        .contains("| 2 s, 65 MiB | 1 s, 64 MiB | 4 s, 128 MiB | 8 s, 67 MiB |")
+        .contains("| 2 s, 65 MiB | 1 s, 64 MiB | 4 s, 128 MiB | 8 s, 67 MiB |");
+    assertThat(read(PAGE))
         .contains("| 0.5× | 2.0× the file on each host |", "| 0.1×; 0.2× |")
         .contains("| 0.3× | 1.0× the file; 1.5× once it is read |");
-    assertThat(read(README)).containsSubsequence("`/dev/shm` is", "0.3×", "0.5×", "0.1×", "0.2×");
+    assertThat(read(README))
+        .containsSubsequence("| Write a checkpoint", "0.3×", "0.5×", "0.1×; 0.2×");
   }
 
   @Test
@@ -127,12 +131,15 @@ class PublishTest {
             """;
     assertThat(publish(figures("abc1234", training)).exit()).isZero();
 
-    assertThat(read(PAGE))
-        .contains("| small | 50 Mbit/s | 1.5× (goal 2×) | 2× | 3× | 1.05× |")
+    assertThat(read(PAGE)).contains("| small | 50 Mbit/s | 1.5× | 2× | 3× | 1.05× |");
+    assertThat(read(DETAILS))
         .contains("| small | 50 Mbit/s | staged | 1,200 | 1 | 2 | 3 | 4 | 5 | 6 |")
         .contains("| large | unlimited | regionfs |")
         .doesNotContain("| small_50 |");
     assertThat(read(TRAINING)).containsSubsequence("900 s", "1,200 s", "600 s");
+    assertThat(read(TRAINING))
+        .as("an axis for each panel")
+        .containsSubsequence(">0 s<", ">1,500 s<", ">0 s<", ">1,000 s<");
   }
 
   @Test
@@ -150,7 +157,7 @@ class PublishTest {
         .contains("| sum an array of 640 MiB | 3 (10%) | 6 | 2× | 1; 1.25 | 0.1 |")
         .containsOnlyOnce("map-reduce on 3 hosts")
         .contains("for each step | 4 | failed | – | 7 | 1 |");
-    assertThat(read(README)).contains("under a memory limit, without root | MooseFS |");
+    assertThat(read(README)).contains("under a memory limit | MooseFS |");
   }
 
   @Test
@@ -158,7 +165,7 @@ class PublishTest {
     publish(figures("abc1234", COMPARED));
     assertThat(publish(figures("def5678", UNKNOWN_PART)).exit()).isZero();
 
-    assertThat(read(PAGE))
+    assertThat(read(DETAILS))
         .contains("abc1234, on a machine: `programs", "def5678, on a machine: `novel")
         .contains("| `novel_read` | 2.5 s |")
         .doesNotContain("`git clone`");
@@ -168,7 +175,7 @@ class PublishTest {
   void thePagesShowTheStoredFigures() throws Exception {
     assertThat(publish().exit()).isZero();
 
-    for (String name : List.of(PAGE, README, CHART, TRAINING, "docs/scaling.svg")) {
+    for (String name : List.of(PAGE, DETAILS, README, CHART, TRAINING, "docs/scaling.svg")) {
       assertThat(read(name)).isEqualTo(Files.readString(Path.of(name)));
     }
   }
