@@ -4,6 +4,5 @@
 export MASTER_ADDR=$SLURMD_NODENAME MASTER_PORT=$((20000 + SLURM_JOB_ID % 10000))
 mount=/tmp/scratch-$UID-$(realpath saved | sha256sum | head -c 12)
 exec regionfs run "$mount" --meta-replicas 1 --grace 5m --requeue \
-  --persist checkpoints=saved --persist-marker .metadata -- bash -ec "
-  regionfs cache add inputs $mount/inputs
-  exec srun python3 train.py $mount/inputs $mount/checkpoints"
+  --cache inputs=inputs --persist checkpoints=saved --persist-marker .metadata -- \
+  srun python3 train.py "$mount/inputs" "$mount/checkpoints"

@@ -7,7 +7,6 @@ import io.regionfs.bucket.AccessKeys;
 import io.regionfs.bucket.BucketAddress;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.options.BucketOptions;
-import io.regionfs.cli.output.JsonOption;
 import io.regionfs.model.Counts;
 import io.regionfs.posix.TerminalText;
 import java.io.IOException;
@@ -16,16 +15,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine;
 
 /** Makes a cache and imports its origin. Leaves no cache that programs could not use. */
 record CacheAdd(
-    CommandLine program,
-    Path directory,
-    boolean share,
-    List<String> excluded,
-    boolean writable,
-    JsonOption json) {
+    Importer importer, Path directory, boolean share, List<String> excluded, boolean writable) {
 
   /**
    * @param origin a real path
@@ -47,7 +40,7 @@ record CacheAdd(
                     null,
                     keeps ? true : null,
                     originInode));
-    CacheRefresh refresh = new CacheRefresh(program, cache.top());
+    CacheRefresh refresh = new CacheRefresh(importer, cache.top());
     CacheMessages.Import done = refresh.await();
     if (keeps
         && done.remarks().stream().anyMatch(remark -> remark.endsWith("lead out of the origin"))) {
@@ -57,8 +50,9 @@ record CacheAdd(
     if (!cure.isEmpty() && !keepLinks && done.files() == 0 && done.failed() == 0) {
       throw undo(
           cache,
-          "%s has only symbolic links that lead out of it, which --keep-links would accept%s"
-              .formatted(origin, cure));
+          "%s has only symbolic links that lead out of it, which %s would accept%s"
+              .formatted(
+                  origin, importer.ownsCluster() ? "--cache-keep-links" : "--keep-links", cure));
     }
     if (done.linksOut() != null) {
       warn(
@@ -69,7 +63,7 @@ record CacheAdd(
                   keeps ? "the targets are not cached" : "the cache lacks the targets",
                   cure));
     }
-    return refresh.report(done, json, false);
+    return refresh.report(done, false);
   }
 
   private String cure(Path origin, String commonParent) {
@@ -80,7 +74,9 @@ record CacheAdd(
     return "to cache the targets, and find the links in %s, add the directory above instead: %s"
         .formatted(
             directory.resolve(whole.relativize(origin)),
-            Program.command("cache", "add", whole, directory));
+            importer.ownsCluster()
+                ? Program.command("run", "--cache", directory + "=" + whole)
+                : Program.command("cache", "add", whole, directory));
   }
 
   int ofBucket(BucketAddress address, BucketOptions options) throws IOException {
@@ -93,9 +89,14 @@ record CacheAdd(
                 new CacheMessages.Add(
                     inode, address.toString(), null, share ? true : null, bucket));
     if (!keys.equals(AccessKeys.NONE)) {
-      new CacheLogin(options.profile(), !keys.signs()).begin(cache.top(), keys);
+      CacheLogin login = new CacheLogin(options.profile(), !keys.signs());
+      if (importer.ownsCluster()) {
+        login.beginInThisProcess(cache.top(), keys);
+      } else {
+        login.begin(cache.top(), keys);
+      }
     }
-    CacheRefresh refresh = new CacheRefresh(program, cache.top());
+    CacheRefresh refresh = new CacheRefresh(importer, cache.top());
     CacheMessages.Import done = refresh.await();
     if (done.failed() == 0 && done.listed() == null) {
       warn(
@@ -105,7 +106,7 @@ record CacheAdd(
     if (done.failed() > 0 && done.added() == 0) {
       throw undo(cache, done.remarks().get(done.remarks().size() - 1));
     }
-    return refresh.report(done, json, false);
+    return refresh.report(done, false);
   }
 
   private CacheDirectory begin(LongFunction<CacheMessages.Add> request) throws IOException {
@@ -119,11 +120,11 @@ record CacheAdd(
   }
 
   private CommandException undo(CacheDirectory cache, String why) throws IOException {
-    boolean unused = cache.remove(program.getErr());
+    boolean unused = cache.remove(importer.err());
     return new CommandException(TerminalText.escape(directory + " was not added: " + why));
   }
 
   private void warn(String text) {
-    program.getErr().println(text);
+    importer.err().println(text);
   }
 }

@@ -118,7 +118,8 @@ public final class CacheCommand implements Runnable {
           Path directory)
       throws IOException {
     List<String> excluded = exclude.patterns(subcommand("add"));
-    CacheAdd add = new CacheAdd(commandLine(), directory, share, excluded, writable, json);
+    CacheAdd add =
+        new CacheAdd(Importer.of(commandLine(), json), directory, share, excluded, writable);
     if (BucketAddress.isOne(origin)) {
       if (keepLinks) {
         throw wrongAdd("a bucket has no links: leave out --keep-links");
@@ -156,7 +157,7 @@ public final class CacheCommand implements Runnable {
     return Objects.requireNonNull(commandLine().getSubcommands().get(name));
   }
 
-  private static long numberOf(String user) {
+  static long numberOf(String user) {
     Integer known = Users.numberOf(user);
     try {
       return Integer.toUnsignedLong(known != null ? known : Integer.parseUnsignedInt(user));
@@ -182,7 +183,7 @@ public final class CacheCommand implements Runnable {
     List<String> excluded = exclude.patterns(subcommand("refresh"));
     CacheDirectory cache = CacheDirectory.of(directory);
     cache.addOptions(excluded, false);
-    return new CacheRefresh(commandLine(), cache.top()).run(json, true);
+    return new CacheRefresh(Importer.of(commandLine(), json), cache.top()).run(true);
   }
 
   @Command(

@@ -10,6 +10,7 @@ import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.cli.process.ThisProgram;
 import io.regionfs.posix.MountTable;
+import io.regionfs.threads.DaemonThreads;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -47,15 +48,34 @@ public record CacheLogin(@Nullable String profile, boolean unsigned) {
     return unsigned ? user.unsigned() : user;
   }
 
-  void begin(MountedPath top, AccessKeys keys) throws IOException {
+  /** Returns the value for {@link #RENEW}. */
+  private static String logIn(MountedPath top, AccessKeys keys) {
     long inode = top.inode();
     CacheMessages.LoggedIn login =
         top.node()
             .control()
             .ask(ControlCommand.CACHE_LOGIN, new CacheMessages.Login(inode, null, 0L, keys));
+    return inode + ":" + login.id() + ":" + login.session();
+  }
+
+  /** For a process that lives as long as the mount: a thread renews the keys. */
+  void beginInThisProcess(MountedPath top, AccessKeys keys) throws IOException {
+    String values = logIn(top, keys);
+    AccessKeys.Source user = keys();
+    DaemonThreads.start(
+        () -> {
+          try {
+            renew(top.node().mountPoint(), values, user);
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // the process ends
+          }
+        },
+        "cache-login");
+  }
+
+  void begin(MountedPath top, AccessKeys keys) throws IOException {
     List<String> words = new ArrayList<>(ThisProgram.words());
-    words.addAll(
-        List.of("cache", "login", RENEW + "=" + inode + ":" + login.id() + ":" + login.session()));
+    words.addAll(List.of("cache", "login", RENEW + "=" + logIn(top, keys)));
     words.add(BackgroundProcess.OPTION); // so 'run' does not take it for a leftover of its command
     if (unsigned) {
       words.add(UNSIGNED);
@@ -87,10 +107,15 @@ public record CacheLogin(@Nullable String profile, boolean unsigned) {
 
   /** The work of the process in the background. */
   void renew(Path mountPoint, String values) throws IOException, InterruptedException {
-    String[] parts = values.split(":", 3);
-    long session = Long.parseLong(parts[2]);
     AccessKeys.Source user = keys();
     BackgroundProcess.ready("");
+    renew(mountPoint, values, user);
+  }
+
+  private static void renew(Path mountPoint, String values, AccessKeys.Source user)
+      throws InterruptedException {
+    String[] parts = values.split(":", 3);
+    long session = Long.parseLong(parts[2]);
     for (Thread.sleep(PAUSE.toMillis());
         MountTable.now().isRegionFs(mountPoint);
         Thread.sleep(PAUSE.toMillis())) {

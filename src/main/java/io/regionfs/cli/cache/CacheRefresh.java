@@ -6,15 +6,13 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ProgressLine;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.cli.output.JsonOption;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import java.io.PrintWriter;
 import java.time.Duration;
-import picocli.CommandLine;
 
 /** Has a host import the tree of a cache, shows how far it is, and reports the result. */
-record CacheRefresh(CommandLine program, MountedPath top) {
+record CacheRefresh(Importer importer, MountedPath top) {
   private static final long FIRST_PAUSE_MILLIS = 10;
   private static final long LONGEST_PAUSE_MILLIS = 250;
   private static final Duration SILENCE = Duration.ofSeconds(10);
@@ -23,12 +21,12 @@ record CacheRefresh(CommandLine program, MountedPath top) {
    * @param changes whether to say what has changed
    * @throws CommandException if a part of the origin could not be examined
    */
-  int run(JsonOption json, boolean changes) {
-    return report(await(), json, changes);
+  int run(boolean changes) {
+    return report(await(), changes);
   }
 
-  int report(CacheMessages.Import done, JsonOption json, boolean changes) {
-    PrintWriter err = program.getErr();
+  int report(CacheMessages.Import done, boolean changes) {
+    PrintWriter err = importer.err();
     done.remarks().forEach(err::println);
     long untold = done.leftOut() + done.failed() - done.remarks().size();
     if (untold > 0) {
@@ -51,12 +49,15 @@ record CacheRefresh(CommandLine program, MountedPath top) {
                 Counts.format(done.added()),
                 Counts.format(done.replaced()),
                 Counts.format(done.removed()));
-    json.print(done, out -> out.println(changes ? shown + changed : shown));
+    importer.result().accept(done, changes ? shown + changed : shown);
     if (done.failed() > 0) {
       throw new CommandException(
           "a part of "
               + done.origin()
-              + " was not imported: fix the cause above, then run 'regionfs cache refresh'");
+              + " was not imported: fix the cause above, "
+              + (importer.ownsCluster()
+                  ? "or leave that part out with --cache-exclude"
+                  : "then run 'regionfs cache refresh'"));
     }
     return ExitCodes.DONE;
   }
@@ -72,7 +73,7 @@ record CacheRefresh(CommandLine program, MountedPath top) {
   }
 
   CacheMessages.Import await() {
-    PrintWriter err = program.getErr();
+    PrintWriter err = importer.err();
     long directory = top.inode();
     CacheMessages.Import state = ask(directory, 0);
     long advancedAt = System.nanoTime();
@@ -88,7 +89,9 @@ record CacheRefresh(CommandLine program, MountedPath top) {
         } else if (System.nanoTime() - advancedAt > SILENCE.toNanos()) {
           advancedAt = System.nanoTime();
           progress.note(
-              "waiting for " + now.origin() + "; the import goes on if you interrupt this");
+              "waiting for "
+                  + now.origin()
+                  + (importer.ownsCluster() ? "" : "; the import goes on if you interrupt this"));
         }
         state = now;
       }

@@ -72,11 +72,24 @@ final class PersistOptions {
 
   @Mixin private final BucketWriteOptions buckets = new BucketWriteOptions();
 
+  /** Whether the options of buckets are meant only for {@code --cache}. */
+  private boolean areBucketsForCaches;
+
   /**
    * @param targets by directory
    */
   record Plan(
       Map<Path, String> targets, Duration interval, Duration fallback, Persister.Options options) {}
+
+  /** Returns the options of buckets, which {@code --cache} needs too. Before {@link #plan}. */
+  BucketOptions shareBuckets(boolean cachesBucket) {
+    areBucketsForCaches = cachesBucket && !hasBucket() && !buckets.isSingleWriter();
+    return buckets;
+  }
+
+  private boolean hasBucket() {
+    return pairs.stream().anyMatch(one -> Targets.isUrl(one.replaceFirst("[^=]*=", "")));
+  }
 
   /**
    * @throws IllegalArgumentException for what is wrong, before any host is asked
@@ -89,9 +102,9 @@ final class PersistOptions {
             || fallback != null
             || !markers.isEmpty()
             || !excluded.isEmpty()
-            || !buckets.arguments().isEmpty())) {
+            || !buckets().arguments().isEmpty())) {
       throw new IllegalArgumentException(
-          "the options for generations and buckets need --persist SUBDIR=TARGET");
+          "the options for generations and buckets need --persist SUBDIR=TARGET, or --cache with a bucket");
     }
     Map<Path, String> targets = new LinkedHashMap<>();
     pairs.forEach(pair -> add(pair, mountPoint, targets));
@@ -123,9 +136,7 @@ final class PersistOptions {
               .formatted(mountPoint));
     }
     if (!Targets.isUrl(parts[1])) {
-      boolean hasBucket =
-          pairs.stream().anyMatch(one -> Targets.isUrl(one.replaceFirst("[^=]*=", "")));
-      Targets.requireMeantAsDirectory(parts[1], !hasBucket && !buckets.arguments().isEmpty());
+      Targets.requireMeantAsDirectory(parts[1], !hasBucket() && !buckets().arguments().isEmpty());
     }
     String target =
         Targets.isUrl(parts[1])
@@ -141,7 +152,7 @@ final class PersistOptions {
   }
 
   BucketOptions buckets() {
-    return buckets;
+    return areBucketsForCaches ? new BucketOptions() : buckets;
   }
 
   List<String> markers() {
@@ -154,7 +165,7 @@ final class PersistOptions {
         new ArrayList<>(
             List.of("generations", target.toString(), "--resume-from", generation.toString()));
     omitted.forEach(path -> words.add("--without=" + path));
-    words.addAll(buckets.arguments());
+    words.addAll(buckets().arguments());
     return Program.command(words.toArray());
   }
 
@@ -163,7 +174,7 @@ final class PersistOptions {
     List<Object> words = new ArrayList<>(List.of("persist", directory, target.toString()));
     excluded.forEach(pattern -> words.addAll(List.of("--exclude", pattern)));
     markers.forEach(pattern -> words.addAll(List.of("--marker", pattern)));
-    words.addAll(buckets.arguments());
+    words.addAll(buckets().arguments());
     return Program.command(words.toArray());
   }
 }

@@ -1,6 +1,9 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.cli.cache.JobCacheOptions;
+import io.regionfs.cli.cache.JobCaches;
+import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.model.UserInput;
@@ -75,6 +78,7 @@ public final class RunCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
   @Mixin private final HostOptions hosts = new HostOptions();
   @Mixin private final UpOptions options = new UpOptions();
+  @Mixin private final JobCacheOptions cacheOptions = new JobCacheOptions();
   @Mixin private final PersistOptions persistOptions = new PersistOptions();
 
   @Option(names = StageOut.DELETE_OPTION, description = DownCommand.DELETE_HELP)
@@ -142,6 +146,8 @@ public final class RunCommand implements Callable<Integer> {
     CommandSpec command = Objects.requireNonNull(spec);
     Startup startup;
     PersistedDirectories persisted;
+    JobCaches caches;
+    BucketOptions buckets = persistOptions.shareBuckets(cacheOptions.hasBucket());
     Duration graceTime;
     try {
       graceTime = graceTime();
@@ -155,9 +161,11 @@ public final class RunCommand implements Callable<Integer> {
       }
       startup = new Startup(hosts.request(), wanted, false);
       persisted = new PersistedDirectories(persistOptions, hosts.request().mountPoint(), command);
-      if (noLocalMount && !persisted.isEmpty()) {
+      caches = new JobCaches(cacheOptions, hosts.request().mountPoint(), persisted.paths());
+      if (noLocalMount && !(persisted.isEmpty() && caches.isEmpty())) {
         throw new IllegalArgumentException(
-            "--persist needs a mount on this host: leave out --no-local-mount");
+            (persisted.isEmpty() ? "--cache" : "--persist")
+                + " needs a mount on this host: leave out --no-local-mount");
       }
     } catch (IllegalArgumentException e) {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
@@ -174,13 +182,16 @@ public final class RunCommand implements Callable<Integer> {
     JobEnd jobEnd = new JobEnd(persisted::hurry);
     CommandProcess process = new CommandProcess(reporter, jobEnd, graceTime, inherited);
     boolean mountsHere =
-        !persisted.isEmpty() || (!noLocalMount && !words.get(0).matches("(.*/)?(ssh|srun)"));
+        !persisted.isEmpty()
+            || !caches.isEmpty()
+            || (!noLocalMount && !words.get(0).matches("(.*/)?(ssh|srun)"));
     return Interruptible.run(
         reporter,
         () -> {
           jobEnd.watch();
           try (Agents agents = startup.agents(reporter);
-              persisted) {
+              persisted;
+              caches) {
             persisted.openTargets();
             Survey survey = startup.survey(agents);
             if (startup.running(survey).isPresent()) {
@@ -188,8 +199,10 @@ public final class RunCommand implements Callable<Integer> {
                   hosts.request().mountPoint()
                       + " is up already: choose another directory, or end it with 'regionfs down'");
             }
-            return run(
-                process, jobEnd, startup.start(agents, survey, mountsHere), agents, persisted);
+            Startup.Cluster cluster = startup.start(agents, survey, mountsHere);
+            agents.reporter().say(cluster.text());
+            caches.beginImports(buckets, command);
+            return run(process, jobEnd, cluster, agents, persisted, caches);
           }
         });
   }
@@ -208,9 +221,9 @@ public final class RunCommand implements Callable<Integer> {
       JobEnd jobEnd,
       Startup.Cluster cluster,
       Agents agents,
-      PersistedDirectories persisted)
+      PersistedDirectories persisted,
+      JobCaches caches)
       throws IOException, InterruptedException {
-    agents.reporter().say(cluster.text());
     Consumer<String> onLoss =
         reason -> {
           say(reason + ", so the filesystem cannot come back: ending the command");
@@ -218,7 +231,7 @@ public final class RunCommand implements Callable<Integer> {
         };
     ServiceWatch service = agents.watchService(cluster.plan(), onLoss);
     try (service) {
-      int exitCode = runAndSave(process, jobEnd, cluster, agents, persisted, service);
+      int exitCode = runAndSave(process, jobEnd, cluster, agents, persisted, caches, service);
       if (exitCode != LOST) {
         return exitCode;
       }
@@ -239,12 +252,14 @@ public final class RunCommand implements Callable<Integer> {
       Startup.Cluster cluster,
       Agents agents,
       PersistedDirectories persisted,
+      JobCaches caches,
       ServiceWatch service)
       throws IOException, InterruptedException {
     ClusterPlan plan = cluster.plan();
     AtomicBoolean running = new AtomicBoolean(true);
     agents.watchHosts(running::get);
     persisted.start(agents, cluster.hosts());
+    caches.awaitImports();
     UnsavedFiles unsaved =
         new UnsavedFiles(Path.of(plan.mountPoint()), persisted.paths(), Instant.now(), stagesIn);
     Runnable endRoomWatch = CheckpointRoom.watch(persisted.paths(), this::say);

@@ -1,0 +1,143 @@
+package io.regionfs.cli.cache;
+
+import io.regionfs.archive.Exclusions;
+import io.regionfs.bucket.BucketAddress;
+import io.regionfs.cli.options.BucketOptions;
+import io.regionfs.model.UserInput;
+import io.regionfs.temporary.Staging;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options of {@code run} for caches. They are those of {@code cache add}, with a prefix. */
+public final class JobCacheOptions {
+  @Option(
+      names = "--cache",
+      paramLabel = "SUBDIR=ORIGIN",
+      description =
+          "Show a directory or s3://BUCKET/PREFIX in this directory of the filesystem, and cache"
+              + " what the command reads: see 'regionfs cache add'. Can be repeated.")
+  private List<String> pairs = new ArrayList<>();
+
+  @Option(
+      names = "--cache-exclude",
+      paramLabel = "GLOB",
+      description = "Leave these names or paths of the origins out. Can be repeated.")
+  private List<String> excluded = new ArrayList<>();
+
+  @Option(
+      names = "--cache-writable",
+      description = "Let the command make files in the caches. They never reach the origins.")
+  private boolean writable;
+
+  @Option(
+      names = "--cache-keep-links",
+      description = "Keep links that lead out of an origin, also if the mount admits other users.")
+  private boolean keepLinks;
+
+  @Option(
+      names = "--cache-share",
+      description = "Admit other users by the modes within an origin alone; to a bucket, all.")
+  private boolean share;
+
+  @Option(
+      names = "--cache-user",
+      paramLabel = "NAME|UID",
+      description = "For root: read the origins with the permissions of this user.")
+  private @Nullable String user;
+
+  /** Whether a cache needs the options of buckets. */
+  public boolean hasBucket() {
+    return origins().anyMatch(BucketAddress::isOne);
+  }
+
+  private Stream<String> origins() {
+    return pairs.stream().map(pair -> pair.replaceFirst("[^=]*=", ""));
+  }
+
+  /**
+   * Returns the origins by directory: addresses of buckets, and real paths.
+   *
+   * @param persisted the directories of {@code --persist}
+   * @throws IllegalArgumentException for what is wrong, before any host is asked
+   */
+  Map<Path, String> plan(String mountPoint, List<Path> persisted) throws IOException {
+    if (pairs.isEmpty()
+        && (writable || share || keepLinks || user != null || !excluded.isEmpty())) {
+      throw new IllegalArgumentException("the options for caches need --cache SUBDIR=ORIGIN");
+    }
+    if (user != null && hasBucket()) {
+      throw new IllegalArgumentException(
+          "a bucket is read with the keys of whoever adds it: run this as that user, without --cache-user");
+    }
+    if (keepLinks && origins().allMatch(BucketAddress::isOne)) {
+      throw new IllegalArgumentException("a bucket has no links: leave out --cache-keep-links");
+    }
+    var unusedPatterns = new Exclusions(excluded);
+    var unusedUser = userNumber();
+    Map<Path, String> origins = new LinkedHashMap<>();
+    for (String pair : pairs) {
+      String[] parts = pair.split("=", 2);
+      Path directory = Path.of(mountPoint).resolve(parts[0]).normalize();
+      if (parts.length < 2
+          || parts[1].isEmpty()
+          || !directory.startsWith(mountPoint)
+          || directory.equals(Path.of(mountPoint))) {
+        throw new IllegalArgumentException(
+            "--cache takes a directory in %s and an origin, such as inputs=/nfs/datasets/imagenet"
+                .formatted(mountPoint));
+      }
+      if (Stream.concat(persisted.stream(), origins.keySet().stream())
+          .anyMatch(other -> other.startsWith(directory) || directory.startsWith(other))) {
+        throw new IllegalArgumentException(
+            "each --cache needs a directory of its own, beside those of --persist");
+      }
+      origins.put(directory, origin(parts[1], mountPoint));
+    }
+    return origins;
+  }
+
+  private static String origin(String text, String mountPoint) throws IOException {
+    if (BucketAddress.isOne(text)) {
+      var unused = BucketAddress.parse(text);
+      return text;
+    }
+    if (text.matches("\\w+://.*")) {
+      throw new IllegalArgumentException(
+          "an origin is a directory or s3://BUCKET/PREFIX: name the server with --endpoint-url");
+    }
+    Path given = UserInput.path(text);
+    var unused = Staging.directory("--cache", given, mountPoint);
+    Path real = given.toRealPath();
+    if (!Files.isDirectory(real)) {
+      throw new IllegalArgumentException("the origin of --cache is not a directory: " + text);
+    }
+    return real.toString();
+  }
+
+  private @Nullable Long userNumber() {
+    return user == null ? null : CacheCommand.numberOf(user);
+  }
+
+  /** Makes one cache of the {@link #plan}, and returns when its origin is imported. */
+  void add(Importer importer, Path directory, String origin, BucketOptions buckets)
+      throws IOException {
+    Path parent = Objects.requireNonNull(directory.getParent());
+    if (!Files.isDirectory(parent)) {
+      Files.createDirectories(parent);
+    }
+    CacheAdd add = new CacheAdd(importer, directory, share, excluded, writable);
+    int unused =
+        BucketAddress.isOne(origin)
+            ? add.ofBucket(BucketAddress.parse(origin), buckets)
+            : add.ofDirectory(Path.of(origin), userNumber(), keepLinks);
+  }
+}
