@@ -240,7 +240,7 @@ def alternatives(figures: Figures) -> list[str]:
          f"{memory('weights')} the file on each host"],
         ["Read weights on eight hosts, at 100 Mbit/s each", "each copies from one server",
          times(figures["scaling_weights_8"]["ratio"]), ""],
-        ["Read a data set from a loaded cache, shuffled: first and second epoch", "a finished copy in each host's `/dev/shm`",
+        ["One program reads a loaded cache, shuffled: first and second epoch", "a finished copy in each host's `/dev/shm`",
          f"{use(figures, 'cache_epoch')}; {use(figures, 'cache_epoch_again')}",
          "the data set once in the cluster, and what each host has read in its page cache"],
         ["Write a checkpoint", "`/dev/shm`", use(figures, "checkpoint_write"),

@@ -163,7 +163,7 @@ SECTIONS = (
            for kind, text in (("read", "`pread` of {}"), ("load", "copy {} from a mapping")) for block, size in BLOCKS.items()}}),
     Section("origin", "A cache in front of a directory", {
         "origin_first_epoch": "first epoch over a cached data set (one round), rate vs. its origin with 5 ms latency",
-        "origin_later_epochs": "later epochs over a cached data set, rate vs. tmpfs",
+        "origin_later_epochs": "later epochs of four hosts at once over a cached data set, as root, rate vs. tmpfs",
         "origin_loop_hits": "loop over 1.5 times the cluster's memory, hit ratio"}),
     Section("bucket", "A cache in front of a bucket", {
         **{f"bucket_{kind}_{host}": f"{kind} files of a bucket on the {host} host, rate vs. the better of rclone and s3fs"

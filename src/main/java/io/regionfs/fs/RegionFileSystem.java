@@ -8,7 +8,6 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.FileSystem.ForgetListener;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
-import io.regionfs.fuse.protocol.ReplyLayout.StatFs;
 import io.regionfs.meta.EvictionCalls;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.NewInode;

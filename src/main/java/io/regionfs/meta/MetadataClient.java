@@ -1,7 +1,6 @@
 package io.regionfs.meta;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.fs.FileSystem.ForgetListener;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
