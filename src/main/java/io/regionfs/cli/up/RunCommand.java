@@ -149,7 +149,13 @@ public final class RunCommand implements Callable<Integer> {
     JobCaches caches;
     BucketOptions buckets = persistOptions.shareBuckets(cacheOptions.hasBucket());
     Duration graceTime;
+    Inheritance inherited = Inheritance.ofLauncher();
     try {
+      List<String> given = command.commandLine().getParseResult().expandedArgs();
+      ForgottenMountPoint.check(
+          hosts.request().directory(),
+          given.subList(0, given.size() - words.size()),
+          inherited.searchPath());
       graceTime = graceTime();
       if (requeue && Slurm.ownJob().isEmpty()) {
         throw new IllegalArgumentException("--requeue needs a Slurm job: start this with sbatch");
@@ -171,7 +177,6 @@ public final class RunCommand implements Callable<Integer> {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
     }
     Reporter reporter = Reporters.of(command);
-    Inheritance inherited = Inheritance.ofLauncher();
     Optional<MissingCommand> missing =
         MissingCommand.of(
             words.get(0), inherited.searchPath(), Path.of(hosts.request().mountPoint()));
