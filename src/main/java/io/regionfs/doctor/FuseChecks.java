@@ -57,7 +57,7 @@ record FuseChecks(ExaminedMachine machine) {
           "start the container with --cap-add SYS_ADMIN; after unshare -r: unshare -rm");
     }
     Verdict without = machine.mayMount() ? Verdict.WARN : Verdict.FAIL;
-    Optional<Path> program = Fusermount.find(machine.root(), machine.environment());
+    Optional<Path> program = Fusermount.ofLibfuse(machine.root(), machine.environment());
     if (program.isEmpty()) {
       return new Finding(
           "fusermount", without, "not on the PATH", "apt-get install fuse3 (only users need it)");

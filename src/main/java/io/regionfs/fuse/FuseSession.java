@@ -1,5 +1,7 @@
 package io.regionfs.fuse;
 
+import io.regionfs.posix.Fusermount;
+import java.util.function.LongSupplier;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.FuseLimits;
@@ -78,18 +80,17 @@ final class FuseSession implements AutoCloseable {
     long results = Memory.allocate(16);
     try {
       StringBuilder said = new StringBuilder();
-      long fuse =
-          Descriptors.copyingStderr(
-              () ->
-                  library.fuse_setup(
-                      arguments.length,
-                      arguments,
-                      operationsMemory,
-                      Struct.size(operations),
-                      results,
-                      results + 8,
-                      0),
-              said);
+      LongSupplier setup =
+          () ->
+              library.fuse_setup(
+                  arguments.length,
+                  arguments,
+                  operationsMemory,
+                  Struct.size(operations),
+                  results,
+                  results + 8,
+                  0);
+      long fuse = Fusermount.whileOffered(() -> Descriptors.copyingStderr(setup, said));
       if (fuse == 0) {
         throw new IOException("cannot mount on " + mountPoint + ": " + reason(said.toString()));
       }

@@ -17,6 +17,11 @@ public final class Fusermount {
 
   private Fusermount() {}
 
+  /** A call of libfuse, which returns a pointer. */
+  public interface Mounting {
+    long run() throws IOException;
+  }
+
   /** The first word of a command. */
   public static String program() {
     return find(Path.of("/"), System.getenv()).map(Path::toString).orElse("fusermount");
@@ -48,6 +53,45 @@ public final class Fusermount {
           && ((Integer) Files.getAttribute(program, "unix:mode") & SET_USER_ID) != 0;
     } catch (IOException e) {
       return false;
+    }
+  }
+
+  /**
+   * The one that mounts. libfuse 2 runs the system's {@code fusermount} if there is one. Otherwise
+   * {@link #whileOffered} leads it to the one that {@link #find} chooses.
+   */
+  public static Optional<Path> ofLibfuse(Path root, Map<String, String> environment) {
+    return ofSystem(root).or(() -> find(root, environment));
+  }
+
+  private static Optional<Path> ofSystem(Path root) {
+    return Stream.of("usr/bin/fusermount", "bin/fusermount")
+        .map(root::resolve)
+        .filter(Files::isExecutable)
+        .findFirst();
+  }
+
+  /**
+   * Runs a call of libfuse 2 that mounts. That library knows only the name {@code fusermount}, and
+   * a host may have only {@code fusermount3}. So a link of that name is first in the PATH meanwhile.
+   */
+  public static long whileOffered(Mounting call) throws IOException {
+    Path root = Path.of("/");
+    Optional<Path> program = find(root, System.getenv());
+    if (program.isEmpty() || ofSystem(root).isPresent() || Capabilities.allowMounting()) {
+      return call.run();
+    }
+    String path = System.getenv().getOrDefault("PATH", "/usr/bin:/bin");
+    Path directory = Files.createTempDirectory("regionfs-fusermount-");
+    Path link = directory.resolve("fusermount");
+    try {
+      Files.createSymbolicLink(link, program.get());
+      LibC.INSTANCE.setenv("PATH", directory + ":" + path, 1);
+      return call.run();
+    } finally {
+      LibC.INSTANCE.setenv("PATH", path, 1);
+      Files.deleteIfExists(link);
+      Files.delete(directory);
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.posix;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import jnr.ffi.LastError;
 import jnr.ffi.LibraryLoader;
 import jnr.ffi.Runtime;
@@ -149,6 +150,9 @@ public interface LibC {
   }
 
   int getuid();
+
+  @CanIgnoreReturnValue
+  int setenv(String name, String value, int overwrite);
 
   /** 1 if the descriptor is a terminal. */
   int isatty(int fd);
