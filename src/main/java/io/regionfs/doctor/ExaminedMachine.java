@@ -55,6 +55,12 @@ public record ExaminedMachine(
     }
   }
 
+  /** Whether RegionFS runs from its sources. The users of a package need no developer's tools. */
+  boolean isClone() {
+    String launcher = System.getProperty("regionfs.launcher");
+    return launcher == null || Files.exists(Path.of(launcher).resolveSibling("setup"));
+  }
+
   boolean isInJob() {
     return environment.containsKey("SLURM_JOB_ID");
   }

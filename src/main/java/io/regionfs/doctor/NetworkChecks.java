@@ -11,12 +11,12 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Checks the ports to listen at, and whether {@code scripts/cluster} can make hosts for trying
+ * Checks the ports to listen at, and in a clone whether {@code scripts/cluster} can make hosts for trying
  * RegionFS.
  */
 record NetworkChecks(ExaminedMachine machine) {
   List<Finding> examine() {
-    return List.of(ports(), namespaces());
+    return machine.isClone() ? List.of(ports(), namespaces()) : List.of(ports());
   }
 
   private static Finding ports() {
