@@ -1,7 +1,9 @@
 package io.regionfs.posix;
 
 /** Source: getrlimit(2). */
-final class ResourceLimits {
+public final class ResourceLimits {
+  public static final int MEMLOCK = 8;
+
   private static final long SYS_PRLIMIT64 = Architecture.choose(302, 261);
 
   private ResourceLimits() {}
@@ -13,6 +15,19 @@ final class ResourceLimits {
       boolean known = LibC.INSTANCE.syscall(SYS_PRLIMIT64, 0, resource, 0, limits, 0, 0) == 0;
       long soft = known ? Memory.getLong(limits) : -1;
       return soft < 0 ? Long.MAX_VALUE : soft;
+    } finally {
+      Memory.free(limits);
+    }
+  }
+
+  /** Raises a limit of this process to its hard limit, which needs no privilege. */
+  public static void raise(int resource) {
+    long limits = Memory.allocate(2 * Long.BYTES);
+    try {
+      if (LibC.INSTANCE.syscall(SYS_PRLIMIT64, 0, resource, 0, limits, 0, 0) == 0) {
+        Memory.putLong(limits, Memory.getLong(limits + Long.BYTES));
+        long unused = LibC.INSTANCE.syscall(SYS_PRLIMIT64, 0, resource, limits, 0, 0, 0);
+      }
     } finally {
       Memory.free(limits);
     }

@@ -8,8 +8,10 @@ import java.util.stream.Stream;
 
 /**
  * How much memory a process may lock (RLIMIT_MEMLOCK). Registering memory with a device locks it.
+ * Only the hard limit counts, because a process raises its soft limit when it opens a device. Slurm
+ * gives a job the soft limit of the login host, which is often 8 MiB.
  *
- * @param bytes the limit; Long.MAX_VALUE: no limit
+ * @param bytes the hard limit; Long.MAX_VALUE: no limit
  * @param privileged whether the process has CAP_IPC_LOCK, so that the limit does not apply
  */
 public record MemoryLock(long bytes, boolean privileged) {
@@ -25,8 +27,8 @@ public record MemoryLock(long bytes, boolean privileged) {
    */
   public static MemoryLock of(Path root) throws IOException {
     String[] limit = field(root.resolve("proc/self/limits"), "Max locked memory").split(" +", -1);
-    long bytes =
-        limit[0].matches("\\d+") ? Long.parseLong(limit[0]) : Long.MAX_VALUE; // "unlimited"
+    String hard = limit.length > 1 ? limit[1] : "unlimited";
+    long bytes = hard.matches("\\d{1,18}") ? Long.parseLong(hard) : Long.MAX_VALUE;
     return new MemoryLock(bytes, Capabilities.of(root).has(Capabilities.IPC_LOCK));
   }
 
@@ -59,7 +61,7 @@ public record MemoryLock(long bytes, boolean privileged) {
   /** Says how to raise the limit. */
   public static String cure() {
     return "raise it: 'memlock' in /etc/security/limits.conf and log in again, LimitMEMLOCK=infinity"
-        + " in a systemd unit, --ulimit memlock=-1 for a container";
+        + " in a systemd unit such as slurmd's, --ulimit memlock=-1 for a container";
   }
 
   /** The share of each of so many devices. Memory counts once for each registration. */

@@ -1,5 +1,6 @@
 package io.regionfs.verbs.disni;
 
+import io.regionfs.posix.ResourceLimits;
 import com.ibm.disni.verbs.RdmaProvider;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.Candidates;
@@ -43,6 +44,7 @@ final class VerbsProbe {
     if (only != null) {
       new DeviceFiles(host.root()).check(only);
     }
+    ResourceLimits.raise(ResourceLimits.MEMLOCK);
     checkMemoryLock();
     loadLibrary(candidates);
     DeviceLimits found = bind(candidates);

@@ -21,8 +21,7 @@ class RequirementsTest {
             "proc/self/limits",
             "Limit                     Soft Limit           Hard Limit           Units\n"
                 + "Max locked memory         "
-                + limit
-                + "                "
+                + "4096                 "
                 + limit
                 + "                bytes")
         .file("proc/self/status", "Name:\tjava\nCapEff:\t" + capabilities);
@@ -30,7 +29,7 @@ class RequirementsTest {
   }
 
   @Test
-  void theLimitOfLockedMemoryCountsUnlessPrivileged() throws IOException {
+  void theHardLimitOfLockedMemoryCountsUnlessPrivileged() throws IOException {
     MemoryLock tiny = lock("65536", "0000000000000000");
     assertThat(tiny.isTiny()).isTrue();
     assertThat(tiny.lockableBytes()).isEqualTo(64 << 10);
