@@ -11,8 +11,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Checks the ports to listen at, and in a clone whether {@code scripts/cluster} can make hosts for trying
- * RegionFS.
+ * Checks the ports to listen at, and in a clone whether {@code scripts/cluster} can make hosts for
+ * trying RegionFS.
  */
 record NetworkChecks(ExaminedMachine machine) {
   List<Finding> examine() {

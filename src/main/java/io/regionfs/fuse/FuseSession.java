@@ -1,7 +1,5 @@
 package io.regionfs.fuse;
 
-import io.regionfs.posix.Fusermount;
-import java.util.function.LongSupplier;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.FuseLimits;
@@ -12,6 +10,7 @@ import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout;
 import io.regionfs.fuse.transport.DeviceChannel;
 import io.regionfs.posix.Descriptors;
+import io.regionfs.posix.Fusermount;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
@@ -19,6 +18,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.LongSupplier;
 import jnr.ffi.Pointer;
 import jnr.ffi.Runtime;
 import jnr.ffi.Struct;

@@ -73,7 +73,8 @@ public final class Fusermount {
 
   /**
    * Runs a call of libfuse 2 that mounts. That library knows only the name {@code fusermount}, and
-   * a host may have only {@code fusermount3}. So a link of that name is first in the PATH meanwhile.
+   * a host may have only {@code fusermount3}. So a link of that name is first in the PATH
+   * meanwhile.
    */
   public static long whileOffered(Mounting call) throws IOException {
     Path root = Path.of("/");

@@ -46,7 +46,7 @@ final class AgentScript {
       offerBeside(jar, "runtime", cache, cache + ".key");
     }
     common.append("}\n");
-    common.append(resource("start-agent.sh"));
+    common.append(resource("work-directory.sh")).append(resource("start-agent.sh"));
   }
 
   private static String resource(String name) throws IOException {
@@ -70,6 +70,7 @@ final class AgentScript {
         + arguments.stream()
             .map(AgentScript::quote)
             .collect(Collectors.joining(" ", "set -- ", "\n"))
+        + resource("work-directory.sh")
         + resource("run-on-member.sh");
   }
 

@@ -2,7 +2,6 @@
 # arguments. The exit code 254 says that no node of the cluster runs here.
 # shellcheck shell=sh disable=SC2154,SC3067 # dash, bash and busybox have -O
 cd / || exit 254
-work=$base/regionfs-up-$(id -u)-$name
 [ ! -L "$work" ] && [ -O "$work" ] && pid=$(cat -- "$work/node/lock" 2>/dev/null) && [ -O "/proc/$pid" ] || exit 254
 launcher=$(tr '\0' '\n' <"/proc/$pid/cmdline" | sed -n 's/^-Dregionfs\.launcher=//p')
 [ -x "$launcher" ] || exit 254

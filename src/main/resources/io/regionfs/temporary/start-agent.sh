@@ -64,7 +64,6 @@ main() {
   cd / || exit 1
   unset REGIONFS_SECRET_FILE REGIONFS_ENCRYPT
   unset XDG_RUNTIME_DIR # it goes away with the last login, and the node stays
-  work=$base/regionfs-up-$(id -u)-$name
   program=$work/program-$jar_bytes
   export ROCKSDB_SHAREDLIB_DIR="$work" # a replica that has to unpack that library would leave it in /tmp
   if is_this_build "$launcher" && is_trusted "$top"; then become_agent "$top"; fi

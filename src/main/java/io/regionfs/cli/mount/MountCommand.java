@@ -343,7 +343,7 @@ public final class MountCommand implements Callable<Integer> {
           memoryDirectory.toAbsolutePath().normalize(),
           hugePages,
           stateDirectory == null
-              ? directories.state(mountPoint)
+              ? directories.claimState(mountPoint, this::say)
               : stateDirectory.toAbsolutePath().normalize(),
           keepOnDisk == null ? null : keepOnDisk.toAbsolutePath().normalize(),
           name == null ? null : checkedName(UserInput.strip(name)),

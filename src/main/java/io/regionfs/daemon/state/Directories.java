@@ -3,6 +3,7 @@ package io.regionfs.daemon.state;
 import io.regionfs.admin.CommandException;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
+import io.regionfs.posix.UserLabel;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -29,7 +31,8 @@ import java.util.stream.Stream;
  *   <li>Lent memory: {@code /dev/shm/regionfs-UID-NAME}.
  * </ul>
  *
- * <p>NAME comes from the mount point or, for memory, from the state directory.
+ * <p>NAME comes from the mount point or, for memory, from the state directory. UID is a {@link
+ * UserLabel}. Hosts that share a home get different names for their state: see {@link HomeClaim}.
  *
  * <p>User 0 of a user namespace does not count as root if the system's directories belong to
  * another user.
@@ -45,10 +48,17 @@ public record Directories(int uid, Map<String, String> environment) {
   }
 
   public Path state(Path mountPoint) {
-    String name = nameOf(mountPoint);
-    if (owns("/var/lib")) {
-      return Path.of("/var/lib/regionfs", name);
-    }
+    return owns("/var/lib")
+        ? Path.of("/var/lib/regionfs", nameOf(mountPoint))
+        : inHome(mountPoint).directory();
+  }
+
+  /** As {@link #state}, for a mount that is about to start. */
+  public Path claimState(Path mountPoint, Consumer<String> say) {
+    return owns("/var/lib") ? state(mountPoint) : inHome(mountPoint).claim(say);
+  }
+
+  private HomeClaim inHome(Path mountPoint) {
     String state = environment.get("XDG_STATE_HOME");
     Path base =
         state != null && state.startsWith("/")
@@ -57,7 +67,7 @@ public record Directories(int uid, Map<String, String> environment) {
                 Objects.requireNonNullElse(
                     environment.get("HOME"), System.getProperty("user.home", "/tmp")),
                 ".local/state");
-    return base.resolve("regionfs").resolve(name);
+    return HomeClaim.ofThisHost(base.resolve("regionfs").resolve(nameOf(mountPoint)));
   }
 
   /** Whether this process runs as root and root owns this directory. */
@@ -70,7 +80,14 @@ public record Directories(int uid, Map<String, String> environment) {
   }
 
   public Path memory(Path stateDirectory) {
-    return Path.of("/dev/shm/regionfs-" + uid + "-" + nameOf(stateDirectory));
+    return memory(Path.of("/dev/shm"), stateDirectory);
+  }
+
+  /**
+   * @param parent the memory directory of the node's options
+   */
+  public Path memory(Path parent, Path stateDirectory) {
+    return UserLabel.of(uid).fileIn(parent, "regionfs-", "-" + nameOf(stateDirectory));
   }
 
   /** Whether the user keeps some nodes apart from the others, by $REGIONFS_RUNTIME_DIR. */
@@ -85,15 +102,9 @@ public record Directories(int uid, Map<String, String> environment) {
             ? Stream.of()
             : Stream.of(
                 runtimeIn("/tmp"), runtimeIn("/dev/shm"), Path.of("/run/user/" + uid, "regionfs"));
-    return Stream.concat(Stream.of(runtime()), others.filter(this::isOwn)).distinct().toList();
-  }
-
-  private boolean isOwn(Path directory) {
-    try {
-      return Files.getAttribute(directory, "unix:uid", LinkOption.NOFOLLOW_LINKS).equals(uid);
-    } catch (IOException e) {
-      return false;
-    }
+    return Stream.concat(Stream.of(runtime()), others.filter(UserLabel.of(uid)::owns))
+        .distinct()
+        .toList();
   }
 
   public Path runtime() {
@@ -112,7 +123,7 @@ public record Directories(int uid, Map<String, String> environment) {
   }
 
   private Path runtimeIn(String parent) {
-    return Path.of(parent, "regionfs-" + uid);
+    return UserLabel.of(uid).fileIn(Path.of(parent), "regionfs-", "");
   }
 
   private static boolean takesRecords(String directory) {

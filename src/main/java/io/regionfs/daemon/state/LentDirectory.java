@@ -5,7 +5,6 @@ import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.HugePages;
-import io.regionfs.posix.LibC;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.posix.SpareMemory;
 import io.regionfs.restart.MountRecords;
@@ -206,9 +205,7 @@ public final class LentDirectory implements AutoCloseable {
 
   /** The directory of this node. */
   public static Path base(NodeOptions node) {
-    return node.memoryDirectory()
-        .resolve(
-            "regionfs-" + LibC.INSTANCE.getuid() + "-" + Directories.nameOf(node.stateDirectory()));
+    return Directories.ofThisProcess().memory(node.memoryDirectory(), node.stateDirectory());
   }
 
   public Path base() {

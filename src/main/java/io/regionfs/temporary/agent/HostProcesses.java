@@ -286,8 +286,9 @@ final class HostProcesses {
    */
   void remove(ClusterPlan plan) throws IOException, InterruptedException {
     Path memory =
-        Path.of(plan.member(host).orElseThrow().settings().memoryDirectory())
-            .resolve(Directories.ofThisProcess().memory(work.node()).getFileName());
+        Directories.ofThisProcess()
+            .memory(
+                Path.of(plan.member(host).orElseThrow().settings().memoryDirectory()), work.node());
     Optional<ProcessHandle> node = processOf(work.node());
     if (inJob) {
       killTasks(plan);

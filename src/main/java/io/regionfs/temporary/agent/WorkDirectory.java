@@ -6,6 +6,7 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.Processes;
+import io.regionfs.posix.UserLabel;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -44,6 +45,7 @@ public record WorkDirectory(Path path) {
   /** Local to each host, which a home directory seldom is. */
   public static final Path DEFAULT_PARENT = Path.of("/tmp");
 
+  private static final String PREFIX = "regionfs-up-";
   private static final String PLAN = "cluster.json";
   private static final String INPUT = "input.json";
   private static final String SPARE = "spare";
@@ -68,29 +70,29 @@ public record WorkDirectory(Path path) {
 
   /** Where this host notes a cluster that it has started. */
   public static WorkDirectory ofNote(String mountPoint) {
-    return new WorkDirectory(
-        DEFAULT_PARENT.resolve("regionfs-up-" + user() + "-" + name(mountPoint, "")));
+    return in(DEFAULT_PARENT, mountPoint, "");
+  }
+
+  private static WorkDirectory in(Path parent, String mountPoint, String host) {
+    return new WorkDirectory(user().fileIn(parent, PREFIX, "-" + name(mountPoint, host)));
   }
 
   /** The work directory of the node with this state directory, if {@code up} has started it. */
   public static Optional<WorkDirectory> ofNode(Path state) {
     return Optional.ofNullable(state.getParent())
-        .filter(parent -> String.valueOf(parent.getFileName()).startsWith("regionfs-up-"))
+        .filter(parent -> String.valueOf(parent.getFileName()).startsWith(PREFIX))
         .map(WorkDirectory::new)
         .filter(work -> work.node().equals(state) && work.hasPlan());
   }
 
   /** Where a member has its work directory, on its own host. */
   public static WorkDirectory ofMember(ClusterPlan plan, String host) {
-    return new WorkDirectory(
-        Path.of(
-            plan.access().stateDirectory(),
-            "regionfs-up-" + user() + "-" + name(plan.mountPoint(), host)));
+    return in(Path.of(plan.access().stateDirectory()), plan.mountPoint(), host);
   }
 
   /** The cluster of a note below this parent, or else of a member. Not that of a job. */
   public static Optional<ClusterPlan> knownPlan(Path parent, String mountPoint) throws IOException {
-    String glob = ofNote(mountPoint).path.getFileName() + "*";
+    String glob = PREFIX + user().glob() + "-" + name(mountPoint, "") + "*";
     for (Path path : new WorkDirectory(parent).entries(glob)) {
       WorkDirectory directory = new WorkDirectory(path);
       Optional<ClusterPlan> plan = directory.isOurs() ? directory.plan() : Optional.empty();
@@ -113,7 +115,7 @@ public record WorkDirectory(Path path) {
 
   private static List<ClusterPlan> plansOf(String glob) throws IOException {
     List<ClusterPlan> plans = new ArrayList<>();
-    for (Path path : new WorkDirectory(DEFAULT_PARENT).entries("regionfs-up-" + user() + glob)) {
+    for (Path path : new WorkDirectory(DEFAULT_PARENT).entries(PREFIX + user().glob() + glob)) {
       WorkDirectory note = new WorkDirectory(path);
       if (note.isOurs()) {
         note.plan().ifPresent(plans::add);
@@ -122,8 +124,8 @@ public record WorkDirectory(Path path) {
     return plans;
   }
 
-  private static String user() {
-    return Integer.toUnsignedString(Processes.ownUser());
+  private static UserLabel user() {
+    return UserLabel.of(Processes.ownUser());
   }
 
   /** Anybody can make a directory or a link of this name in /tmp. */
@@ -267,7 +269,7 @@ public record WorkDirectory(Path path) {
       return List.of(); // hardened hosts let nobody list /tmp
     }
     return new WorkDirectory(path.resolveSibling(""))
-        .entries("regionfs-up-" + user() + "-*").stream()
+        .entries(PREFIX + user().glob() + "-*").stream()
             .filter(other -> !other.equals(path))
             .map(WorkDirectory::new)
             .toList();

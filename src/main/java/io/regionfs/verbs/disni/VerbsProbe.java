@@ -1,7 +1,7 @@
 package io.regionfs.verbs.disni;
 
-import io.regionfs.posix.ResourceLimits;
 import com.ibm.disni.verbs.RdmaProvider;
+import io.regionfs.posix.ResourceLimits;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.Candidates;
 import io.regionfs.verbs.device.DeviceFiles;

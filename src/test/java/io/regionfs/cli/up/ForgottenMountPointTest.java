@@ -21,7 +21,12 @@ class ForgottenMountPointTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"env, env --hosts a --", "./env, ./env", "/tmp/none, -- /tmp/none", "no-such, no-such"})
+  @CsvSource({
+    "env, env --hosts a --",
+    "./env, ./env",
+    "/tmp/none, -- /tmp/none",
+    "no-such, no-such"
+  })
   void aDirectoryMayHaveTheNameOfAProgram(String mountPoint, String before) {
     assertThatCode(() -> check(mountPoint, before)).doesNotThrowAnyException();
   }
