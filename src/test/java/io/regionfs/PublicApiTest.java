@@ -49,12 +49,13 @@ class PublicApiTest {
         Files.readAllLines(Path.of("CHANGELOG.md")).stream()
             .filter(line -> line.startsWith("## "))
             .map(line -> line.substring("## ".length()))
+            .map(heading -> heading.replaceFirst("\\d{4}-\\d\\d-\\d\\d", "DATE"))
             .toList();
     String last = Files.readAllLines(RELEASED).get(0).substring(VERSION.length());
     if (last.equals(version())) {
-      assertThat(headings).startsWith(last);
+      assertThat(headings).startsWith(last + " (DATE)");
     } else {
-      assertThat(headings).startsWith(version() + " (unreleased)", last);
+      assertThat(headings).startsWith(version() + " (unreleased)", last + " (DATE)");
     }
     assertThat(Files.readString(Path.of("docs/library.md")))
         .contains("<version>" + version() + "</version>", "regionfs-" + version() + "-all.jar");
