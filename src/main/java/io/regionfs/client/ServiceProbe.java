@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ServiceProbe {
   /** How long a host waits that starts together with the service, or while a leader is elected. */
-  private static final Duration PATIENCE = Duration.ofSeconds(15);
+  public static final Duration PATIENCE = Duration.ofSeconds(15);
 
   private static final Duration ATTEMPT = Duration.ofSeconds(5);
   private static final long PAUSE_MILLIS = 200;
@@ -79,7 +79,7 @@ public final class ServiceProbe {
       for (InetSocketAddress address : addresses) {
         try {
           Reply reply = replicas.apply(address).call(question(), ATTEMPT);
-          patience = PATIENCE;
+          patience = silence.compareTo(PATIENCE) > 0 ? silence : PATIENCE;
           InetSocketAddress leader = leaderIn(reply);
           if (leader != null && !addresses.contains(leader)) {
             reply = replicas.apply(leader).call(question(), ATTEMPT);

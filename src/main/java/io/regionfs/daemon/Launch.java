@@ -23,6 +23,12 @@ public record Launch(
   /** Its value is the version of the records that the running node will leave. */
   public static final String AFTER_HANDOVER = "--after-handover";
 
+  /** A word of the command line of a replica that starts in the node's process. Can be repeated. */
+  public static final String REPLICA_WORD = "--replica-word";
+
+  /** The metadata service starts at the same time, on a host that may be slower. */
+  public static final String AWAIT_SERVICE = "--await-service";
+
   /** The line that a successor prints when it is ready to take over. */
   static final String WARM = "warm";
 

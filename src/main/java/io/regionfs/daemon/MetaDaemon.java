@@ -52,7 +52,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A process that runs one replica of the metadata service and nothing else. It listens at once. Its
+ * Runs one replica of the metadata service, usually alone in its process. It listens at once. Its
  * own thread waits for the other replicas and for a leader.
  */
 public final class MetaDaemon implements ServingProcess {
@@ -63,6 +63,7 @@ public final class MetaDaemon implements ServingProcess {
   private static final Duration PAGE_PATIENCE = Duration.ofSeconds(2);
 
   private final MetaOptions options;
+  private final long standsFor;
   private final RpcDispatcher dispatcher = new RpcDispatcher(true, false);
   private final CountDownLatch ended = new CountDownLatch(1);
   private final Thread waiting = DaemonThreads.create(this::startInBackground, "metadata-start");
@@ -81,8 +82,9 @@ public final class MetaDaemon implements ServingProcess {
   private volatile String fabricWarning = "";
   private volatile @Nullable CommandException failure;
 
-  private MetaDaemon(MetaOptions options) {
+  private MetaDaemon(MetaOptions options, long standsFor) {
     this.options = options;
+    this.standsFor = standsFor;
   }
 
   /**
@@ -92,7 +94,15 @@ public final class MetaDaemon implements ServingProcess {
    * @throws CommandException if the state directory is in use, or the replica must not take part
    */
   public static MetaDaemon start(MetaOptions options) throws IOException, InterruptedException {
-    MetaDaemon daemon = new MetaDaemon(options);
+    return start(options, ProcessHandle.current().pid());
+  }
+
+  /**
+   * @param standsFor the process that the lock file names
+   */
+  public static MetaDaemon start(MetaOptions options, long standsFor)
+      throws IOException, InterruptedException {
+    MetaDaemon daemon = new MetaDaemon(options, standsFor);
     boolean started = false;
     try {
       daemon.open();
@@ -152,7 +162,7 @@ public final class MetaDaemon implements ServingProcess {
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private synchronized Parts listen() throws IOException {
     InetSocketAddress address = SocketName.resolve(options.listen());
-    lifetimes.add("state lock", StateLock.take(options.stateDirectory()));
+    lifetimes.add("state lock", StateLock.take(options.stateDirectory(), standsFor));
     ReplicaIdentity identity =
         ReplicaIdentity.in(
             options.stateDirectory(), options.id(), Addresses.text(options.listen()));

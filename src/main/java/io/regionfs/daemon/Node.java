@@ -51,6 +51,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -70,6 +71,9 @@ public final class Node implements ServingProcess {
 
   private final NodeOptions options;
   private final Launch launch;
+
+  /** How long the start waits for the metadata service. */
+  private final Duration patience;
 
   /** Null unless this node takes over the mount of an earlier process. */
   private final @Nullable Succession succession;
@@ -94,7 +98,9 @@ public final class Node implements ServingProcess {
   /** Whether {@link #settle} has decided if the files are kept. */
   private boolean settled;
 
-  private Node(NodeOptions options, Launch launch, @Nullable Succession succession) {
+  private Node(
+      NodeOptions options, Launch launch, @Nullable Succession succession, Duration patience) {
+    this.patience = patience;
     this.launch = launch;
     this.succession = succession;
     this.options = options;
@@ -108,7 +114,15 @@ public final class Node implements ServingProcess {
    */
   public static Node start(NodeOptions options, Launch launch)
       throws IOException, InterruptedException {
-    return start(options, launch, true);
+    return start(options, launch, ServiceProbe.PATIENCE);
+  }
+
+  /**
+   * @param patience how long to wait for the metadata service
+   */
+  public static Node start(NodeOptions options, Launch launch, Duration patience)
+      throws IOException, InterruptedException {
+    return start(new Node(options, launch, null, patience), true);
   }
 
   /**
@@ -124,7 +138,7 @@ public final class Node implements ServingProcess {
       if (planned) {
         succession.awaitHandover();
       }
-      Node node = new Node(options, launch, succession);
+      Node node = new Node(options, launch, succession, ServiceProbe.PATIENCE);
       node.dispatcher.deferRecalls();
       node.open(true);
       return node;
@@ -136,12 +150,11 @@ public final class Node implements ServingProcess {
 
   /** Starts a node whose files are used by {@link #core}. It has no control socket either. */
   static Node startWithoutMount(NodeOptions options) throws IOException, InterruptedException {
-    return start(options, new Launch(List.of(), true, 0), false);
+    return start(
+        new Node(options, new Launch(List.of(), true, 0), null, ServiceProbe.PATIENCE), false);
   }
 
-  private static Node start(NodeOptions options, Launch launch, boolean mounts)
-      throws IOException, InterruptedException {
-    Node node = new Node(options, launch, null);
+  private static Node start(Node node, boolean mounts) throws IOException, InterruptedException {
     boolean started = false;
     try {
       node.open(mounts);
@@ -454,7 +467,7 @@ public final class Node implements ServingProcess {
       throws IOException, InterruptedException {
     if (!options.ownsCluster()) {
       transports.currentReplicas().onChange(new ReplicaNote(options)::write);
-      ServiceProbe.awaitService(transports.calls(), replicas());
+      ServiceProbe.awaitService(transports.calls(), replicas(), patience);
       return transports.metadata(replicas());
     }
     EmbeddedMetadata own =

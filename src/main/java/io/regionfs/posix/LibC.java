@@ -159,6 +159,8 @@ public interface LibC {
 
   int setsid();
 
+  int getsid(int pid);
+
   int getgid();
 
   /** Returns the address of a struct passwd; 0 if there is no such user. */

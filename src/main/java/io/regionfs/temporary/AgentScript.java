@@ -2,6 +2,7 @@ package io.regionfs.temporary;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
+import io.regionfs.temporary.agent.Agent;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.agent.WorkDirectory;
 import java.io.IOException;
@@ -11,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -23,6 +25,7 @@ import java.util.stream.Stream;
 final class AgentScript {
   private final List<Path> files = new ArrayList<>();
   private final StringBuilder common = new StringBuilder();
+  private final StringBuilder exports = new StringBuilder();
 
   /**
    * @param stateDirectory the parent of the work directories
@@ -104,8 +107,19 @@ final class AgentScript {
     files.add(file);
   }
 
+  /** The values may be the user's keys. They go through stdin, and so into no command line. */
+  void export(Map<String, String> variables) {
+    variables.forEach((name, value) -> exports.append("export ").append(variable(name, value)));
+    exports
+        .append("export ")
+        .append(variable(Agent.FORWARDED, String.join(" ", variables.keySet())));
+  }
+
   String text(String mountPoint, String host, String job) {
-    return variable("name", WorkDirectory.name(mountPoint, host)) + variable("job", job) + common;
+    return variable("name", WorkDirectory.name(mountPoint, host))
+        + variable("job", job)
+        + exports
+        + common;
   }
 
   Path file(int number) {

@@ -6,6 +6,7 @@ import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -13,6 +14,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -48,6 +51,11 @@ public final class Agents implements AutoCloseable {
 
   public Reporter reporter() {
     return reporter;
+  }
+
+  /** Gives these variables to the agents that are started from now on, for their copiers. */
+  public void forward(Map<String, String> variables) {
+    script.export(variables);
   }
 
   /** Starts the agents of these hosts. */
@@ -86,6 +94,39 @@ public final class Agents implements AutoCloseable {
       String step, Collection<String> hosts, AgentCall<Q, R> call, Function<String, Q> request)
       throws InterruptedException {
     return await(step, send(hosts, call, request), call.timeout(), call.timeout());
+  }
+
+  /** A step that goes on while the command does other things. */
+  public interface Step {
+    /** Waits for every host. */
+    void await() throws InterruptedException;
+  }
+
+  /** Does not wait. The failures are only reported, when all hosts have answered. */
+  public <Q, R> Step begin(String step, Collection<String> hosts, AgentCall<Q, R> call, Q request) {
+    Map<String, CompletableFuture<R>> sent = send(hosts, call, host -> request);
+    Map<String, String> failures = new ConcurrentSkipListMap<>();
+    List<CompletableFuture<?>> noted = new ArrayList<>();
+    sent.forEach(
+        (host, reply) ->
+            noted.add(
+                reply.whenComplete(
+                    (value, e) -> failures.put(host, e == null ? "" : messageOf(e)))));
+    var unused =
+        CompletableFuture.allOf(noted.toArray(CompletableFuture<?>[]::new))
+            .whenComplete((value, e) -> reporter.say(failures));
+    return () -> {
+      var reported = await(step, new LinkedHashMap<>(sent), call.timeout(), call.timeout());
+      reported.failures.forEach(
+          (host, reason) ->
+              Objects.requireNonNull(sent.get(host))
+                  .completeExceptionally(new CommandException(reason)));
+    };
+  }
+
+  private static String messageOf(Throwable failure) {
+    Throwable cause = failure instanceof CompletionException ? failure.getCause() : null;
+    return String.valueOf(Objects.requireNonNullElse(cause, failure).getMessage());
   }
 
   /**

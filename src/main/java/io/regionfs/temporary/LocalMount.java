@@ -90,7 +90,8 @@ final class LocalMount {
             network.portsOf(host).node(),
             new ClusterPlan.MountSettings(MEMORY, "/dev/shm", mountOptions)));
     ClusterPlan whole = plan.with(hosts);
-    agents.all(step, List.of(host), AgentCall.JOIN, own -> new AgentCall.Join(whole, secret));
+    agents.all(
+        step, List.of(host), AgentCall.JOIN, own -> new AgentCall.Join(whole, secret, false));
     agents.all(step, List.of(host), AgentCall.MOUNT, own -> whole);
     agents.all(step, List.of(host), AgentCall.TAKE_NO_FILES, own -> Agents.NOTHING);
     return whole;

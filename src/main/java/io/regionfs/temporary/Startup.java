@@ -157,7 +157,7 @@ public final class Startup {
           "starting the metadata service",
           joining,
           AgentCall.JOIN,
-          host -> new AgentCall.Join(plan, secret));
+          host -> new AgentCall.Join(plan, secret, !outlives && plan.replicas().size() == 1));
       List<String> emptied =
           added.stream()
               .filter(host -> running.flatMap(old -> old.member(host)).isPresent())

@@ -4,6 +4,7 @@ import io.regionfs.admin.Program;
 import io.regionfs.cli.options.Capacities;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.cli.options.FurtherAddresses;
+import io.regionfs.cli.options.ValueSyntax;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.process.BackgroundProcess;
@@ -28,6 +29,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -226,6 +228,16 @@ public final class MetaCommand implements Callable<Integer> {
       err.println("regionfs meta: " + warning);
       err.flush();
     }
+  }
+
+  /**
+   * @param words a command line, which begins with {@code meta}
+   */
+  public static MetaOptions parse(List<String> words) {
+    MetaCommand command = new MetaCommand();
+    ValueSyntax.applyTo(new CommandLine(command))
+        .parseArgs(words.subList(1, words.size()).toArray(String[]::new));
+    return command.options();
   }
 
   public MetaOptions options() {

@@ -13,6 +13,7 @@ import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.cli.process.DaemonRunner;
 import io.regionfs.cli.process.ThisProgram;
 import io.regionfs.client.Addresses;
+import io.regionfs.client.ServiceProbe;
 import io.regionfs.daemon.Launch;
 import io.regionfs.daemon.Node;
 import io.regionfs.daemon.options.HugePageUse;
@@ -33,6 +34,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -91,6 +93,8 @@ import picocli.CommandLine.Spec;
       "  regionfs mount ~/regions --memory 25%% -o timeout=30"
     })
 public final class MountCommand implements Callable<Integer> {
+  private static final Duration SLOW_SERVICE = Duration.ofSeconds(90);
+
   @Spec private @Nullable CommandSpec spec;
 
   @Parameters(
@@ -251,6 +255,15 @@ public final class MountCommand implements Callable<Integer> {
   @Option(names = Launch.AFTER_HANDOVER, hidden = true)
   private long recordsVersion;
 
+  @Option(
+      names = Launch.REPLICA_WORD,
+      hidden = true,
+      parameterConsumer = NodeWithReplica.Word.class)
+  private List<String> replicaWords = new ArrayList<>();
+
+  @Option(names = Launch.AWAIT_SERVICE, hidden = true)
+  private boolean awaitsService;
+
   @Override
   public Integer call() throws InterruptedException {
     NodeOptions node = nodeOptions();
@@ -296,7 +309,13 @@ public final class MountCommand implements Callable<Integer> {
           launch.command(node.commandLine()));
       throw new CommandException("-o restart needs /bin/sh in the foreground");
     }
-    return DaemonRunner.run(() -> start(node, launch), inBackground, state);
+    DaemonRunner.Start alone = () -> start(node, launch);
+    return DaemonRunner.run(
+        replicaWords.isEmpty()
+            ? alone
+            : () -> NodeWithReplica.start(replicaWords, node.mountPoint(), alone),
+        inBackground,
+        state);
   }
 
   private Node start(NodeOptions node, Launch launch) throws IOException, InterruptedException {
@@ -305,7 +324,7 @@ public final class MountCommand implements Callable<Integer> {
     }
     return afterCrash || recordsVersion != 0
         ? Node.succeed(node, launch, !afterCrash)
-        : Node.start(node, launch);
+        : Node.start(node, launch, awaitsService ? SLOW_SERVICE : ServiceProbe.PATIENCE);
   }
 
   private void say(String text) {

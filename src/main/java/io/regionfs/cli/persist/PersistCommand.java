@@ -94,10 +94,6 @@ public final class PersistCommand implements Callable<Integer> {
           "Until a signal, copy this host's files for each 'persist' and 'load' of DIR and TARGET on another host.")
   private boolean assist;
 
-  /** For the agents of 'run'. */
-  @Option(names = "--until-end-of-input", hidden = true)
-  private boolean untilEndOfInput;
-
   @Option(names = "--json", description = "Print one JSON object for each generation.")
   private boolean json;
 
@@ -137,8 +133,13 @@ public final class PersistCommand implements Callable<Integer> {
     }
     if (assist) {
       try (Target opened = Targets.open(target, buckets, command)) {
-        new Assistance(command.commandLine().getOut(), this::warn)
-            .run(directory, opened, untilEndOfInput);
+        PrintWriter out = command.commandLine().getOut();
+        Runnable onReady =
+            () -> {
+              out.println("Assisting with %s and %s".formatted(directory, opened));
+              out.flush();
+            };
+        new Assistance(onReady, this::warn, Assistance.endBySignal()).run(directory, opened);
       }
       return 0;
     }

@@ -65,26 +65,30 @@ public final class BackgroundProcess {
    * @throws CommandException with the message of the process, if it fails to start
    */
   public static Started start(List<String> arguments, Path stateDirectory) {
-    return start(ThisProgram.words(), arguments, stateDirectory);
+    return start(builder(ThisProgram.words(), arguments, stateDirectory), stateDirectory);
   }
 
-  public static Started start(List<String> program, List<String> arguments, Path stateDirectory) {
+  /**
+   * @param program the words that start RegionFS
+   */
+  public static ProcessBuilder builder(
+      List<String> program, List<String> arguments, Path stateDirectory) {
     List<String> command = new ArrayList<>(program);
     command.add(arguments.get(0));
     command.add(OPTION);
     command.addAll(arguments.subList(1, arguments.size()));
-    Path stderr = stateDirectory.resolve(STDERR_FILE);
+    ProcessBuilder builder = new ProcessBuilder(command);
+    builder
+        .environment()
+        .put(LOG_VARIABLE, stateDirectory.resolve(LOG_FILE).toAbsolutePath().toString());
+    return builder
+        .directory(new File("/"))
+        .redirectError(stateDirectory.resolve(STDERR_FILE).toFile());
+  }
+
+  public static Started start(ProcessBuilder builder, Path stateDirectory) {
     try {
-      ProcessBuilder builder = new ProcessBuilder(command);
-      builder
-          .environment()
-          .put(LOG_VARIABLE, stateDirectory.resolve(LOG_FILE).toAbsolutePath().toString());
-      Process process =
-          builder
-              .directory(new File("/"))
-              .redirectInput(new File("/dev/null"))
-              .redirectError(stderr.toFile())
-              .start();
+      Process process = builder.redirectInput(new File("/dev/null")).start();
       Thread giveUp = new Thread(() -> end(process), "give-up");
       Runtime.getRuntime().addShutdownHook(giveUp);
       try (BufferedReader said =
@@ -145,7 +149,7 @@ public final class BackgroundProcess {
 
   /** Reports that the background process is ready. It calls this once. */
   public static void ready(String remark) {
-    if (LibC.INSTANCE.setsid() < 0) {
+    if (LibC.INSTANCE.getsid(0) != ProcessHandle.current().pid() && LibC.INSTANCE.setsid() < 0) {
       int errno = LibC.errno();
       LOG.warn("No session of its own (errno {}): this process ends with its terminal", errno);
     }

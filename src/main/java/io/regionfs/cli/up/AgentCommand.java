@@ -2,15 +2,18 @@ package io.regionfs.cli.up;
 
 import io.regionfs.cli.mount.MountRemoval;
 import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.cli.persist.Assistance;
 import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.cli.process.ThisProgram;
 import io.regionfs.temporary.CommandTree;
 import io.regionfs.temporary.agent.Agent;
+import io.regionfs.temporary.agent.CopierThreads;
 import io.regionfs.temporary.agent.Slurm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -45,7 +48,17 @@ public final class AgentCommand implements Callable<Integer>, Agent.Commands {
   @Override
   public String start(List<String> arguments, Path stateDirectory, boolean inJob) {
     List<String> program = inJob ? Slurm.ignoringSigterm(ThisProgram.words()) : ThisProgram.words();
-    return BackgroundProcess.start(program, arguments, stateDirectory).remark();
+    ProcessBuilder builder = BackgroundProcess.builder(program, arguments, stateDirectory);
+    String forwarded = System.getenv().getOrDefault(Agent.FORWARDED, "");
+    builder.environment().keySet().removeAll(List.of(forwarded.split(" ", -1)));
+    return BackgroundProcess.start(builder, stateDirectory).remark();
+  }
+
+  @Override
+  public void assist(CopierThreads.Job job, Runnable onReady, CountDownLatch end)
+      throws IOException, InterruptedException {
+    new Assistance(onReady, dropped -> {}, end)
+        .run(Path.of(job.directory()), job.target(), job.bucketOptions());
   }
 
   @Override

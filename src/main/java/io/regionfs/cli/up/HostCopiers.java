@@ -4,10 +4,11 @@ import io.regionfs.cli.persist.Targets;
 import io.regionfs.temporary.Agents;
 import io.regionfs.temporary.Launcher;
 import io.regionfs.temporary.agent.AgentCall;
-import io.regionfs.temporary.agent.CopierProcesses;
+import io.regionfs.temporary.agent.CopierThreads;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,12 +16,33 @@ import java.util.regex.Pattern;
 
 /**
  * The copiers that {@code run} has on its other hosts. A host without one only makes passes slower.
+ * For one thread.
  */
-record HostCopiers(Agents agents, List<String> hosts) {
+final class HostCopiers {
   /** What an agent behind ssh lacks to reach a bucket as this process does. */
   private static final Pattern FORWARDED = Pattern.compile("AWS_\\w+|(?i:(https?|no)_proxy)");
 
+  private final Agents agents;
+  private final List<String> hosts;
+  private final Agents.Step starting;
+
+  private HostCopiers(Agents agents, List<String> hosts, Agents.Step starting) {
+    this.agents = agents;
+    this.hosts = hosts;
+    this.starting = starting;
+  }
+
+  /** The variables that the agents need for these targets. */
+  static Map<String, String> variables(Collection<String> targets) {
+    Map<String, String> variables = new HashMap<>(System.getenv());
+    boolean hasBucket = targets.stream().anyMatch(Targets::isUrl);
+    variables.keySet().removeIf(name -> !hasBucket || !FORWARDED.matcher(name).matches());
+    return variables;
+  }
+
   /**
+   * Does not wait for them. A copier that fails is reported at once.
+   *
    * @param targets by directory
    */
   static HostCopiers start(
@@ -32,23 +54,22 @@ record HostCopiers(Agents agents, List<String> hosts) {
         hosts.add(host);
       }
     }
-    Map<String, String> variables = new HashMap<>(System.getenv());
-    boolean hasBucket = targets.values().stream().anyMatch(Targets::isUrl);
-    variables.keySet().removeIf(name -> !hasBucket || !FORWARDED.matcher(name).matches());
-    var wanted =
-        new CopierProcesses.Wanted(
-            targets.entrySet().stream()
-                .map(pair -> List.of(pair.getKey().toString(), pair.getValue()))
-                .toList(),
-            bucketOptions,
-            variables);
-    agents
-        .reporter()
-        .say(
-            agents
-                .each("starting the copiers", hosts, AgentCall.START_COPIERS, host -> wanted)
-                .failures());
-    return new HostCopiers(agents, hosts);
+    List<CopierThreads.Job> jobs = new ArrayList<>();
+    targets.forEach(
+        (path, target) -> jobs.add(new CopierThreads.Job(path.toString(), target, bucketOptions)));
+    return new HostCopiers(
+        agents,
+        hosts,
+        agents.begin(
+            "starting the copiers",
+            hosts,
+            AgentCall.START_COPIERS,
+            new CopierThreads.Wanted(jobs)));
+  }
+
+  /** Returns when each takes orders or has failed. */
+  void await() throws InterruptedException {
+    starting.await();
   }
 
   /** A copier that is not reached ends with its agent. */

@@ -50,6 +50,9 @@ final class PersistedDirectories implements AutoCloseable {
   private static final int TERMINATED = 128 + 15;
   private static final int MOST_NAMED = 5;
 
+  /** One host loads less than this sooner than the others have started their copiers. */
+  private static final long WORTH_COPIERS_BYTES = 16 << 20;
+
   private final PersistOptions options;
   private final PersistOptions.Plan plan;
   private final CommandSpec command;
@@ -78,6 +81,11 @@ final class PersistedDirectories implements AutoCloseable {
     return List.copyOf(plan.targets().keySet());
   }
 
+  /** What the copiers need of this process's environment. */
+  Map<String, String> variables() {
+    return HostCopiers.variables(plan.targets().values());
+  }
+
   /** Fails for a wrong target, or another job's, before any host is started. */
   void openTargets() throws IOException, InterruptedException {
     Schedule.Output output =
@@ -101,10 +109,9 @@ final class PersistedDirectories implements AutoCloseable {
    * @throws CommandException if the command must not start
    */
   void start(Agents agents, List<String> hosts) throws IOException, InterruptedException {
-    copiers = HostCopiers.start(agents, hosts, plan.targets(), options.buckets().arguments());
     for (Directory directory : directories) {
       try {
-        restore(directory);
+        restore(directory, agents, hosts);
       } catch (IOException e) {
         throw new CommandException(
             "the command was not started, as %s was not loaded: %s"
@@ -112,11 +119,21 @@ final class PersistedDirectories implements AutoCloseable {
             e);
       }
     }
+    var unused = startCopiers(agents, hosts);
     unsaved.addAll(directories);
     directories.forEach(one -> threads.add(DaemonThreads.start(() -> persist(one), "persist")));
   }
 
-  private void restore(Directory directory) throws IOException, InterruptedException {
+  private HostCopiers startCopiers(Agents agents, List<String> hosts)
+      throws IOException, InterruptedException {
+    if (copiers == null) {
+      copiers = HostCopiers.start(agents, hosts, plan.targets(), options.buckets().arguments());
+    }
+    return copiers;
+  }
+
+  private void restore(Directory directory, Agents agents, List<String> hosts)
+      throws IOException, InterruptedException {
     Optional<Restore> restore = Restore.of(directory.target, OptionalLong.empty());
     if (restore.isEmpty()) {
       say(directory.target + " has no generations yet");
@@ -138,6 +155,9 @@ final class PersistedDirectories implements AutoCloseable {
                 Counts.files(manifest.files().size()),
                 Sizes.format(manifest.bytes())));
     RecordedPath.warning(manifest, directory.path).ifPresent(this::say);
+    if (manifest.bytes() >= WORTH_COPIERS_BYTES) {
+      startCopiers(agents, hosts).await();
+    }
     Progress progress = new Progress();
     chosen.load(directory.path, true, progress); // it is newer than a stage-in
     progress.warnings().forEach(warning -> say(warning.text()));
@@ -250,6 +270,9 @@ final class PersistedDirectories implements AutoCloseable {
 
   /** Persists once more. Returns whether all directories are safe. */
   boolean finish() throws InterruptedException {
+    if (copiers != null) {
+      copiers.await();
+    }
     directories.forEach(directory -> directory.schedule.end());
     for (Thread thread : threads) {
       thread.join();

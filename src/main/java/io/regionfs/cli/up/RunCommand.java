@@ -198,6 +198,7 @@ public final class RunCommand implements Callable<Integer> {
               persisted;
               caches) {
             persisted.openTargets();
+            agents.forward(persisted.variables());
             Survey survey = startup.survey(agents);
             if (startup.running(survey).isPresent()) {
               throw new CommandException(

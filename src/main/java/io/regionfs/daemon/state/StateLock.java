@@ -34,6 +34,14 @@ public final class StateLock implements AutoCloseable {
    */
   @MustBeClosed
   public static StateLock take(Path stateDirectory) {
+    return take(stateDirectory, ProcessHandle.current().pid());
+  }
+
+  /**
+   * @param named the process by which others can end the holder's work
+   */
+  @MustBeClosed
+  public static StateLock take(Path stateDirectory, long named) {
     Path file = stateDirectory.resolve(FILE);
     FileChannel channel = null;
     try {
@@ -59,11 +67,21 @@ public final class StateLock implements AutoCloseable {
       LogDirectory.makeRoomToStart(
           stateDirectory.resolve(KeptFiles.METADATA).resolve(ReplicaIdentity.LOG));
       channel.truncate(0);
-      byte[] pid = Long.toString(ProcessHandle.current().pid()).getBytes(StandardCharsets.US_ASCII);
+      byte[] pid = Long.toString(named).getBytes(StandardCharsets.US_ASCII);
       channel.write(ByteBuffer.wrap(pid), 0);
       return new StateLock(channel);
     } catch (IOException e) {
       throw new CommandException("cannot lock " + file + ": " + Directories.reason(e), e);
+    }
+  }
+
+  /** Whether another process has the lock. A process that has it itself must not ask. */
+  public static boolean isHeld(Path stateDirectory) {
+    try (FileChannel channel =
+        FileChannel.open(stateDirectory.resolve(FILE), StandardOpenOption.WRITE)) {
+      return !tryLock(channel);
+    } catch (IOException e) {
+      return false; // there is no such file
     }
   }
 

@@ -37,6 +37,9 @@ public final class Agent {
   /** Its value for a host that leaves in any case. */
   public static final String LEAVING = "leaving";
 
+  /** Names the variables that the agent has got for its copiers. Nodes do not get them. */
+  public static final String FORWARDED = "REGIONFS_FORWARDED";
+
   private static final AgentCall.Empty DONE = new AgentCall.Empty();
   private static final long TICK_MILLIS = 500;
 
@@ -48,8 +51,8 @@ public final class Agent {
   /** The watchdog of 'run' starts Java, and waits 10 s after each of two signals. */
   private static final Duration LONGEST_WATCHDOG = Duration.ofSeconds(30);
 
-  /** What the commands {@code mount}, {@code meta} and {@code umount} do, for the agent. */
-  public interface Commands {
+  /** What {@code mount}, {@code meta}, {@code umount} and {@code persist} do, for the agent. */
+  public interface Commands extends CopierThreads.Work {
     /**
      * Starts a node or a replica in the background, and waits until it is ready.
      *
@@ -71,7 +74,7 @@ public final class Agent {
   }
 
   private final WorkDirectory work;
-  private final CopierProcesses copiers = new CopierProcesses();
+  private final CopierThreads copiers;
   private final Map<String, Handler<Object, Object>> handlers = new HashMap<>();
   private final AtomicLong progress = new AtomicLong();
   private final PortProbe ports = new PortProbe();
@@ -83,6 +86,7 @@ public final class Agent {
 
   public Agent(Path workDirectory, Commands commands) {
     work = new WorkDirectory(workDirectory);
+    copiers = new CopierThreads(commands);
 
     answer(
         AgentCall.OPEN,
@@ -265,7 +269,7 @@ public final class Agent {
     }
   }
 
-  private static String reason(Throwable e) {
+  static String reason(Throwable e) {
     if (e instanceof IOException io) {
       return Directories.explain(io);
     }
@@ -323,10 +327,11 @@ public final class Agent {
   /** Returns what could not be cleaned up, or an empty text. */
   private String end(boolean bySignal) {
     copier.abort(Duration.ofSeconds(bySignal ? 1 : 30));
-    copiers.kill();
+    copiers.cancel();
     try {
       if (share != null) {
         if (!bySignal && share().wouldLeaveRun() && isConnectionBroken()) {
+          copiers.end(); // their open files would keep the mount busy
           share().drain();
         }
         share().end(bySignal);

@@ -61,8 +61,8 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<ClusterPlan, Mounted> MOUNT =
       new AgentCall<>("mount", ClusterPlan.class, Mounted.class, Duration.ofMinutes(2));
 
-  public static final AgentCall<CopierProcesses.Wanted, Empty> START_COPIERS =
-      new AgentCall<>("start-copiers", CopierProcesses.Wanted.class, Empty.class, SHORT);
+  public static final AgentCall<CopierThreads.Wanted, Empty> START_COPIERS =
+      new AgentCall<>("start-copiers", CopierThreads.Wanted.class, Empty.class, SHORT);
 
   public static final AgentCall<Empty, Empty> END_COPIERS =
       new AgentCall<>("end-copiers", Empty.class, Empty.class, Duration.ofSeconds(10));
@@ -320,8 +320,12 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
     REMOVED
   }
 
-  /** Not to be logged. */
-  public record Join(ClusterPlan plan, String secret) {}
+  /**
+   * Not to be logged.
+   *
+   * @param replicaInNode whether the only replica starts later, in the process of its host's node
+   */
+  public record Join(ClusterPlan plan, String secret, boolean replicaInNode) {}
 
   /**
    * A host that has mounted.

@@ -11,6 +11,7 @@ import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.daemon.state.StateLock;
 import io.regionfs.daemon.state.UnlinkedRegions;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.MountTable;
@@ -28,12 +29,14 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 
 /**
  * The node of a host and its metadata replica, if it has one. They are ordinary processes of {@code
- * mount} and {@code meta}, and are found again by their state directories.
+ * mount} and {@code meta}, and are found again by their state directories. A replica in the node's
+ * process is found as its standby (decision 72).
  */
 final class HostProcesses {
   private static final Duration END = Duration.ofSeconds(30);
@@ -70,7 +73,12 @@ final class HostProcesses {
     return nodeRuns() && (!work.hasReplica() || replicaRuns());
   }
 
+  /** Looks twice, because a standby has no command line for a moment of exec(2). */
   boolean replicaRuns() {
+    if (processOf(work.replica()).isPresent()) {
+      return true;
+    }
+    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
     return processOf(work.replica()).isPresent();
   }
 
@@ -120,22 +128,44 @@ final class HostProcesses {
 
   /** Starts the host's replica, if it has one that does not run. */
   void startReplica(ClusterPlan plan) throws IOException {
-    Optional<ClusterPlan.Replica> own = plan.replicaOn(host);
-    if (own.isPresent() && !replicaRuns()) {
+    prepareReplica(plan)
+        .ifPresent(
+            own ->
+                commands.start(
+                    replicaCommand(plan, own), Directories.makePrivate(work.replica()), inJob));
+  }
+
+  /** Returns the host's replica, if it has one that does not run. */
+  Optional<ClusterPlan.Replica> prepareReplica(ClusterPlan plan) throws IOException {
+    Optional<ClusterPlan.Replica> own = plan.replicaOn(host).filter(any -> !replicaRuns());
+    if (own.isPresent()) {
       if (plan.provisional()) {
         work.checkRoom(REPLICA_BYTES, "the metadata replica");
       }
       work.noteBoot();
-      commands.start(
-          replicaCommand(plan, own.get()), Directories.makePrivate(work.replica()), inJob);
     }
+    return own;
+  }
+
+  /** The only replica of a new cluster starts in its node, unless it runs already. */
+  private List<String> replicaOptions(ClusterPlan plan) {
+    if (!plan.provisional() || plan.replicas().size() > 1 || replicaRuns()) {
+      return List.of();
+    }
+    return plan.replicaOn(host)
+        .map(own -> replicaCommand(plan, own).stream())
+        .map(words -> words.map(word -> Launch.REPLICA_WORD + "=" + word).toList())
+        .orElse(List.of(Launch.AWAIT_SERVICE));
   }
 
   /** Ends a replica that is no voter, and deletes its state. */
   void removeReplica() throws IOException, InterruptedException {
     Optional<ProcessHandle> replica = processOf(work.replica());
     replica.ifPresent(ProcessHandle::destroyForcibly);
-    if (!await(() -> replica.stream().allMatch(HostProcesses::hasEnded), END)) {
+    if (!await(
+        () ->
+            replica.stream().allMatch(HostProcesses::hasEnded) && !StateLock.isHeld(work.replica()),
+        END)) {
       throw notEnded();
     }
     work.deleteReplica();
@@ -178,6 +208,7 @@ final class HostProcesses {
    */
   private String startNode(ClusterPlan plan) {
     List<String> command = nodeCommand(plan);
+    command.addAll(replicaOptions(plan));
     List<String> remarks = new ArrayList<>();
     boolean isInTmp =
         Directories.resolved(WorkDirectory.DEFAULT_PARENT).equals(mountPoint.getParent());
@@ -372,7 +403,7 @@ final class HostProcesses {
       MountRecords.discard(memory); // a node that was starting may have made them again
       for (ProcessHandle process : ProcessHandle.allProcesses().toList()) {
         String words = readOfOwn(process, "cmdline");
-        if (serves(words, work.node())) {
+        if (serves(words, work.node()) || serves(words, work.replica())) {
           all.add(process);
           if (!isWatchdog(words)) {
             process.destroyForcibly();

@@ -136,7 +136,9 @@ final class HostShare {
     }
     try {
       // A replica that has lost its state has lost its votes, and must not return.
-      if (request.plan().provisional() || work.hasReplica()) {
+      if (request.replicaInNode()) {
+        var unused = processes.prepareReplica(request.plan());
+      } else if (request.plan().provisional() || work.hasReplica()) {
         processes.startReplica(request.plan());
       }
     } finally {

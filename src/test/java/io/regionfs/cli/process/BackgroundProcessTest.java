@@ -40,7 +40,8 @@ class BackgroundProcessTest {
             "-cp",
             System.getProperty("java.class.path"),
             Daemon.class.getName());
-    BackgroundProcess.Started started = BackgroundProcess.start(program, List.of("mount"), state);
+    BackgroundProcess.Started started =
+        BackgroundProcess.start(BackgroundProcess.builder(program, List.of("mount"), state), state);
     try {
       assertThat(started.remark()).isEqualTo(stat("self", GROUP));
       assertThat(stat(started.pid(), SESSION)).isEqualTo(Long.toString(started.pid()));
