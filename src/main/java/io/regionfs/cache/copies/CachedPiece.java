@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A piece of a {@link CachedCopy}. Its state changes under the monitor of the copy, and only in
- * these ways. Everything else changes under the monitor of {@link CachedCopies}.
+ * these ways. Everything else changes under the monitor of {@link CopyTable}.
  *
  * <pre>
  * absent    -> ADMITTED   a {@link PieceClaim} gets room for it

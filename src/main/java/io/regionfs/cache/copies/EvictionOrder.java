@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The order in which cached pieces are given up: a segmented LRU that resists loops. Guarded by the
- * monitor of {@link CachedCopies}.
+ * monitor of {@link CopyTable}.
  *
  * <p>Pieces <i>on probation</i> go first, then the <i>protected</i> ones, which have up to nine
  * tenths of the memory. In each segment the least recently used goes first. A new piece is

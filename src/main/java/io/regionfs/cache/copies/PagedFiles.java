@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The open sealed files that the kernel reads into its page cache. The kernel would reclaim a
  * mapping's pages to keep their cached copy, and so read them again in each pass. Therefore pieces
- * give way to these pages. Guarded by the monitor of {@link CachedCopies}.
+ * give way to these pages. Guarded by the monitor of {@link CopyTable}.
  */
 final class PagedFiles {
   private static final class Paged {
