@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  * @param evictions files that were given up for lack of room
  * @param expired files that were removed by age
  * @param lost files that were removed with their host
+ * @param loadedBytes read from the origin
+ * @param openedBytes the sizes of the files of all opens
+ * @param readBytes that programs have read, without the page cache and passthrough
  */
 public record CacheUse(
     String kind,
@@ -21,7 +24,10 @@ public record CacheUse(
     long misses,
     @Nullable Long evictions,
     @Nullable Long expired,
-    @Nullable Long lost) {
+    @Nullable Long lost,
+    @Nullable Long loadedBytes,
+    @Nullable Long openedBytes,
+    @Nullable Long readBytes) {
   /** The cached replicas of all hosts. */
   public static final String REPLICAS = "replicas";
 
@@ -32,4 +38,23 @@ public record CacheUse(
 
   /** A directory with eviction. */
   public static final String EVICTING = "evicting";
+
+  /** For a cache without an origin. */
+  public CacheUse(
+      String kind,
+      @Nullable String directory,
+      long files,
+      long bytes,
+      long hits,
+      long misses,
+      @Nullable Long evictions,
+      @Nullable Long expired,
+      @Nullable Long lost) {
+    this(kind, directory, files, bytes, hits, misses, evictions, expired, lost, null, null, null);
+  }
+
+  /** Rounded down, so that 100% means no miss. */
+  public String hitRate() {
+    return hits + misses == 0 ? "-" : 100 * hits / (hits + misses) + "%";
+  }
 }

@@ -42,6 +42,9 @@ public record ControlCommand<Q, R>(
       new ControlCommand<>("host-forget", HostMessages.Forget.class, Empty.class, USUAL);
   public static final ControlCommand<HostMessages.Freeze, Empty> FREEZE =
       new ControlCommand<>("freeze", HostMessages.Freeze.class, Empty.class, USUAL);
+  public static final ControlCommand<Persisted.Report, Empty> PERSISTING =
+      new ControlCommand<>(
+          "persisting", Persisted.Report.class, Empty.class, Duration.ofSeconds(2));
   public static final ControlCommand<FileMessages.Describe, FileMessages.Description> REGION =
       new ControlCommand<>(
           "region", FileMessages.Describe.class, FileMessages.Description.class, USUAL);

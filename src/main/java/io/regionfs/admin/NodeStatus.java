@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param homeCalls the calls that this home has answered, by kind and in total. One-sided reads and
  *     writes are not calls
- * @param caches of the whole cluster, like {@code hotFiles}
+ * @param caches of the whole cluster, like {@code persisted} and {@code hotFiles}
  * @param nodes empty if the metadata service does not answer
  * @param hurtFiles how many are degraded, away and lost; empty if that is not known
  * @param blocked the topmost paths, but only some for each host. They are not in {@code trouble},
@@ -29,6 +29,7 @@ public record NodeStatus(
     @Nullable PageCache pageCache,
     @Nullable Restarts restarts,
     List<CacheUse> caches,
+    List<Persisted> persisted,
     List<ActivityReply.FileUse> hotFiles,
     List<HostMessages.Host> nodes,
     Service metadata,

@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toMap;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.data.ByteCounts;
 import io.regionfs.data.Holes;
 import io.regionfs.data.Origins;
 import io.regionfs.meta.Metadata;
@@ -60,7 +61,10 @@ public final class OriginFiles {
   @GuardedBy("this")
   private final Map<InodeId, Holes> holes = new LinkedHashMap<>(16, 0.75f, true);
 
-  private record Counts(LongAdder opens, LongAdder misses) {}
+  /** Of all sealed files, also those with a home. */
+  private final ByteCounts reads = new ByteCounts();
+
+  private record Counts(LongAdder opens, LongAdder misses, LongAdder opened, LongAdder read) {}
 
   OriginFiles(CacheHost host, FetchPool pool) {
     this.environment = host.environment();
@@ -148,8 +152,17 @@ public final class OriginFiles {
     }
   }
 
-  void opened(InodeId file) {
-    countsOf(host.cacheOf(file)).opens.increment();
+  /** Returns the counter of the bytes that are read from the file's cache. */
+  LongAdder opened(Attributes file) {
+    Counts own = countsOf(host.cacheOf(file.inode()));
+    own.opens.increment();
+    own.opened.add(file.size());
+    return own.read;
+  }
+
+  /** What programs have read from caches and from the cached copies of sealed files. */
+  public ByteCounts reads() {
+    return reads;
   }
 
   void missed(InodeId file) {
@@ -162,7 +175,8 @@ public final class OriginFiles {
   }
 
   private Counts countsOf(InodeId top) {
-    return counts.computeIfAbsent(top, key -> new Counts(new LongAdder(), new LongAdder()));
+    return counts.computeIfAbsent(
+        top, key -> new Counts(new LongAdder(), new LongAdder(), new LongAdder(), new LongAdder()));
   }
 
   /** The use of a cache at this host. */
@@ -176,7 +190,12 @@ public final class OriginFiles {
     Function<InodeId, CacheCounts.Builder> of =
         top -> all.computeIfAbsent(top.value(), key -> CacheCounts.newBuilder());
     counts.forEach(
-        (top, own) -> of.apply(top).setOpens(own.opens.sum()).setMisses(own.misses.sum()));
+        (top, own) ->
+            of.apply(top)
+                .setOpens(own.opens.sum())
+                .setMisses(own.misses.sum())
+                .setOpenedBytes(own.opened.sum())
+                .setReadBytes(own.read.sum()));
     origins.troubles().forEach((top, text) -> of.apply(top).setUnreachable(text));
     for (CachedCopy copy : cached.all()) {
       InodeId top = copy.cache();

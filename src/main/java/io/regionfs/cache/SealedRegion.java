@@ -17,6 +17,7 @@ import java.time.Instant;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +41,9 @@ final class SealedRegion extends ReadOnlyRegion {
 
   /** Whether the last read was a peek, and has counted as a miss at the origin. */
   private final AtomicBoolean peekMissed = new AtomicBoolean();
+
+  /** Counts the reads of the file's cache; null before the first open, and without an origin. */
+  private volatile @Nullable LongAdder readOfCache;
 
   private volatile Holes holes;
   private volatile boolean paged;
@@ -85,12 +89,13 @@ final class SealedRegion extends ReadOnlyRegion {
   /**
    * @param lends whether the sink may get a copy's own memory, as {@link CachedCopy#lend} says
    */
-  private void read(Range range, TransferBuffer staging, ReadSink sink, boolean lends) {
+  private void read(Range range, TransferBuffer staging, ReadSink program, boolean lends) {
     if (range.length() == 0) {
-      sink.accept(staging.address(), 0);
+      program.accept(staging.address(), 0);
       return;
     }
     countMiss();
+    ReadSink sink = counting(program);
     if (tolerant.get() == null) {
       try {
         readPieces(range, upstream, staging, sink, lends);
@@ -102,6 +107,17 @@ final class SealedRegion extends ReadOnlyRegion {
       }
     }
     readPieces(range, beginTolerating(), staging, sink, lends);
+  }
+
+  private ReadSink counting(ReadSink sink) {
+    return (address, length) -> {
+      context.origins().reads().read(length);
+      LongAdder ofCache = readOfCache;
+      if (ofCache != null) {
+        ofCache.add(length);
+      }
+      sink.accept(address, length);
+    };
   }
 
   @CanIgnoreReturnValue
@@ -168,7 +184,7 @@ final class SealedRegion extends ReadOnlyRegion {
         beginTolerating();
       }
     }
-    context.origins().opened(file.inode());
+    readOfCache = context.origins().opened(file);
   }
 
   /** A small file is fetched now, because only an open can still go on to a new version. */

@@ -31,7 +31,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -220,6 +222,22 @@ public record CacheControl(
       }
       throw e;
     }
+  }
+
+  /** Adds what this host has loaded to its other counts, which are by top directory. */
+  Map<Long, CacheCounts> withLoadedBytes(Map<Long, CacheCounts> counts) {
+    Map<Long, CacheCounts> all = new HashMap<>(counts);
+    if (service != null) {
+      service
+          .loadedBytes()
+          .forEach(
+              (top, bytes) ->
+                  all.merge(
+                      top.value(),
+                      CacheCounts.newBuilder().setLoadedBytes(bytes).build(),
+                      (own, loaded) -> own.toBuilder().mergeFrom(loaded).build()));
+    }
+    return all;
   }
 
   CacheMessages.Caches list() {

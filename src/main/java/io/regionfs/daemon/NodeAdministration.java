@@ -29,6 +29,7 @@ import io.regionfs.monitor.PageData;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.monitor.activity.NodeActivity;
+import io.regionfs.monitor.activity.PersistReports;
 import io.regionfs.posix.DirectoriesInUse;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
@@ -80,7 +81,7 @@ record NodeAdministration(
     metrics.observe(session.name(), session.membership());
     metrics.observe(parts.mount());
     metrics.observe(parts.restarts().records());
-    metrics.observe(parts.lent(), parts.traffic());
+    metrics.observe(parts.lent(), parts.traffic(), parts.originFiles().reads());
     metrics.observeDataCalls(
         () -> parts.home().callCounts().values().stream().mapToLong(Long::longValue).sum());
     metrics.observe(session.metadata(), peers);
@@ -94,7 +95,7 @@ record NodeAdministration(
                 parts.cached(),
                 parts.replicator(),
                 parts.traffic(),
-                parts.originFiles()::allCounts,
+                () -> parts.caches().withLoadedBytes(parts.originFiles().allCounts()),
                 trouble));
     dispatcher.connectActivity(own);
     var unused = peers.freshNodes(); // status needs a list also while the service is away
@@ -108,7 +109,7 @@ record NodeAdministration(
       lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName()));
     }
     UserView view = view(activity, new StatusReport(parts, activity, service));
-    openToOwner(handlers(view), lifetimes);
+    openToOwner(handlers(view, own.persisted()), lifetimes);
     keepCleanersAway(lifetimes);
     if (Processes.ownUser() == 0) {
       openToUsers(view, lifetimes);
@@ -207,7 +208,7 @@ record NodeAdministration(
   }
 
   /** The owner's commands use the same parts as the users' view, without its filters. */
-  private List<ControlServer.Handler<?, ?>> handlers(UserView view) {
+  private List<ControlServer.Handler<?, ?>> handlers(UserView view, PersistReports persisted) {
     StatusReport status = view.status();
     TreeControl tree = view.tree();
     RegionReporter regions = view.regions();
@@ -236,6 +237,7 @@ record NodeAdministration(
         on(ControlCommand.RUNNING, unused -> parts.restarts().running()),
         on(ControlCommand.RESTART, request -> parts.restarts().handOver(request, parts)),
         on(ControlCommand.HAND_OVER, request -> parts.restarts().handOver(request, parts)),
+        on(ControlCommand.PERSISTING, persisted::onReport),
         on(ControlCommand.FREEZE, this::freeze),
         on(ControlCommand.REGION, regions::report),
         on(ControlCommand.CHECK_COPIES, regions::checkCopies),

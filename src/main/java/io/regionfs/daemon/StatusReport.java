@@ -82,6 +82,7 @@ final class StatusReport {
         new NodeStatus.PageCache(cache.enabled(), cache.hits(), cache.misses(), cache.recalls()),
         parts.restarts().status(),
         health.caches(),
+        health.persisted(),
         health.hotFiles(),
         answer.nodes(),
         answer.service(),

@@ -87,9 +87,10 @@ record UserView(
         all.hosts().stream().map(ActivityReply.Host::withoutFiles).toList(),
         all.metadata().reachable() ? visible(all.files(), paths) : List.of(),
         visibleCaches(all, paths),
+        List.of(), // they name targets
         all.metadata(),
         all.hurtFiles(),
-        all.trouble().stream().filter(one -> !Troubles.namesOrigin(one)).toList());
+        all.trouble().stream().filter(one -> !Troubles.namesPath(one)).toList());
   }
 
   private static List<ActivityReply.FileUse> visible(

@@ -5,6 +5,7 @@ import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.Deployment;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.NodeStatus;
+import io.regionfs.admin.Persisted;
 import io.regionfs.client.Addresses;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.model.NodeId;
@@ -25,6 +26,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,6 +76,7 @@ public final class ActivityReport implements AutoCloseable {
         hosts.stream().map(ActivityReport::host).toList(),
         health.hotFiles(),
         health.caches(),
+        health.persisted(),
         service,
         health.hurtFiles(),
         health.troubles());
@@ -112,7 +115,25 @@ public final class ActivityReport implements AutoCloseable {
         troubles.of(hosts, files, service),
         files,
         new CacheReport(peers).of(hosts, groups),
+        hosts.stream().flatMap(ActivityReport::persisted).toList(),
         new HotFiles(cluster, peers).of(hosts, hotFiles, groups != null));
+  }
+
+  private static Stream<Persisted> persisted(ClusterActivity.Host host) {
+    Activity activity = Objects.requireNonNullElse(host.activity(), Activity.getDefaultInstance());
+    return activity.getPersistedList().stream()
+        .map(
+            one ->
+                new Persisted(
+                    host.node().name(),
+                    one.getPath(),
+                    one.getTarget(),
+                    one.getGeneration(),
+                    one.getTimeMillis(),
+                    one.getFiles(),
+                    one.getBytes(),
+                    one.getState(),
+                    one.getFailure().isEmpty() ? null : one.getFailure()));
   }
 
   /** Asks the metadata service for the paths that wait for absent hosts, if there are any. */

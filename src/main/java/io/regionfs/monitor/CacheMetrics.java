@@ -42,6 +42,9 @@ record CacheMetrics(Supplier<ClusterHealth> health) implements MultiCollector {
         counter("evictions", "Files given up for lack of room", caches, CacheUse::evictions),
         counter("expirations", "Files removed by age", caches, CacheUse::expired),
         counter("losses", "Files removed with their host", caches, CacheUse::lost),
+        counter("loaded_bytes", "Bytes that came from the origin", caches, CacheUse::loadedBytes),
+        counter("opened_bytes", "Sizes of the files of all opens", caches, CacheUse::openedBytes),
+        counter("read_bytes", "Bytes read, without the page cache", caches, CacheUse::readBytes),
         hotFiles(now.hotFiles()));
   }
 

@@ -71,7 +71,10 @@ record CacheReport(KnownPeers peers) {
         misses,
         null,
         null,
-        null);
+        null,
+        sum(hosts, CacheCounts::getLoadedBytes),
+        sum(hosts, CacheCounts::getOpenedBytes),
+        sum(hosts, CacheCounts::getReadBytes));
   }
 
   private static CacheUse evicting(EvictingDirectory directory) {

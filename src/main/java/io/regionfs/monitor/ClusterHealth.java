@@ -3,6 +3,7 @@ package io.regionfs.monitor;
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.CacheUse;
 import io.regionfs.admin.NodeStatus;
+import io.regionfs.admin.Persisted;
 import io.regionfs.model.FileHealth;
 import java.util.List;
 import java.util.Map;
@@ -10,7 +11,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is wrong in the cluster at one moment, and how its caches do.
+ * What is wrong in the cluster at one moment, and how its caches and persisted directories do.
  *
  * @param files null if the metadata service has not counted them
  */
@@ -18,6 +19,7 @@ public record ClusterHealth(
     List<NodeStatus.Trouble> troubles,
     @Nullable HurtFiles files,
     List<CacheUse> caches,
+    List<Persisted> persisted,
     List<ActivityReply.FileUse> hotFiles) {
   /** The names under which reports and metrics count hurt files. */
   static final Map<String, FileHealth> COUNTED =

@@ -82,6 +82,7 @@ public final class NodeMetrics {
                 Tags.of("state", state)));
     if (registry instanceof PrometheusMeterRegistry prometheus) {
       prometheus.getPrometheusRegistry().register(new CacheMetrics(health::get));
+      prometheus.getPrometheusRegistry().register(new PersistMetrics(health::get));
     }
   }
 
@@ -168,7 +169,8 @@ public final class NodeMetrics {
         unused -> count.getAsLong());
   }
 
-  public void observe(LentMemory lent, RemoteTraffic remote) {
+  public void observe(LentMemory lent, RemoteTraffic remote, ByteCounts cached) {
+    bytes("read", "cached", cached, ByteCounts::readBytes);
     bytes("local", lent.traffic());
     bytes("one_sided", remote.oneSided());
     bytes("call", remote.calls());

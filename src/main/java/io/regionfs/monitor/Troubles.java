@@ -10,6 +10,7 @@ import io.regionfs.model.FileHealth;
 import io.regionfs.model.Sizes;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.proto.Activity;
+import io.regionfs.proto.PersistedDirectory;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -26,6 +27,7 @@ public record Troubles(Deployment deployment) {
   private static final double NEARLY_FULL = 0.95;
 
   private static final String ORIGIN = "the origin ";
+  private static final String PERSIST = "does not persist ";
 
   /**
    * @param files null if the metadata service has not counted them
@@ -66,9 +68,9 @@ public record Troubles(Deployment deployment) {
     return found;
   }
 
-  /** Whether it has the path of an origin, which not every user may see. */
-  public static boolean namesOrigin(Trouble trouble) {
-    return trouble.text().startsWith(ORIGIN);
+  /** Whether it has the path of an origin or a target, which not every user may see. */
+  public static boolean namesPath(Trouble trouble) {
+    return trouble.text().startsWith(ORIGIN) || trouble.text().startsWith(PERSIST);
   }
 
   /** All hosts wait for a hung origin, so it is named once. */
@@ -103,6 +105,9 @@ public record Troubles(Deployment deployment) {
     if (!activity.getTrouble().isEmpty()) {
       found.add(Trouble.of(name, activity.getTrouble(), deployment.readLog(name)));
     }
+    activity.getPersistedList().stream()
+        .filter(one -> !one.getFailure().isEmpty())
+        .forEach(one -> found.add(notPersisted(name, one)));
     if (activity.getUsedBytes() > NEARLY_FULL * activity.getLentBytes()) {
       found.add(
           Trouble.of(
@@ -115,6 +120,18 @@ public record Troubles(Deployment deployment) {
               deployment.addMemory(name),
               new Remedy("to move files to hosts with more room", deployment.command("balance"))));
     }
+  }
+
+  private static Trouble notPersisted(String host, PersistedDirectory directory) {
+    String loss =
+        directory.getGeneration() == 0
+            ? "its files"
+            : "the changes since generation " + directory.getGeneration();
+    return Trouble.of(
+        host,
+        "%s%s to %s: %s"
+            .formatted(PERSIST, directory.getPath(), directory.getTarget(), directory.getFailure()),
+        Remedy.of("fix this before the cluster ends, or " + loss + " are lost"));
   }
 
   private Remedy comeback(ClusterNode host, List<ClusterActivity.Host> hosts) {

@@ -31,6 +31,7 @@ import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -306,6 +307,13 @@ public final class OriginService implements RpcHandler, AutoCloseable {
             ? origin.check(cache).thenApply(reached -> origin.beginImport(cache))
             : CompletableFuture.completedFuture(origin.importState());
     return state.thenApply(now -> Reply.newBuilder().setCacheImport(now).build());
+  }
+
+  /** What this host has read from each origin, by the top directory of its cache. */
+  public Map<InodeId, Long> loadedBytes() {
+    Map<InodeId, Long> all = new HashMap<>();
+    origins.forEach((top, origin) -> all.put(top, origin.loadedBytes()));
+    return all;
   }
 
   private CompletableFuture<Reply> count(InodeId top) {

@@ -82,7 +82,11 @@ class BrowserIT {
               "<code>regionfs find --away</code>",
               "<code>regionfs host forget 'a b'</code>")
           .contains("Reads/s", "Read throughput", ">75%<", "host-2; cached at host-1")
-          .doesNotContain("Read/s", "<img", "does not answer: what you see");
+          .contains(
+              ">90%<", ">3 MiB<", "class=\"cached named\"", "256 MiB free", "✕ failing", ">5 min<")
+          .doesNotContain("Read/s", "<img", "does not answer: what you see", ">33%<");
+      assertThat(html)
+          .containsSubsequence(">Caches<", ">Persisted directories<", ">Hosts and their");
     }
   }
 }

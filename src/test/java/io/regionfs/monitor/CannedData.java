@@ -3,6 +3,7 @@ package io.regionfs.monitor;
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.CacheUse;
 import io.regionfs.admin.Json;
+import io.regionfs.admin.Persisted;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +17,25 @@ final class CannedData implements WebPage.Source {
           "host-1", 5, FILE, 1234, 0, 5 << 20, 0, 2, List.of("host-2"), List.of("host-1"));
   static final CacheUse CACHE =
       new CacheUse(CacheUse.EVICTING, FILE, 7, 1 << 20, 3, 1, 9L, 0L, null);
+
+  private static final CacheUse ORIGIN =
+      new CacheUse(
+          CacheUse.ORIGIN,
+          "/set",
+          9,
+          1 << 28,
+          9,
+          1,
+          null,
+          null,
+          null,
+          3L << 20,
+          5L << 30,
+          7L << 20);
+  private static final CacheUse COPIES =
+      new CacheUse(CacheUse.REPLICAS, null, 9, 1 << 28, 1, 2, 4L, null, null);
+  private static final Persisted PERSISTED =
+      new Persisted("host-1", "/ck", FILE, 12, 1_799_999_700_000L, 2, 1 << 20, "quiet", "no space");
 
   private static final String CURE =
       "mount with --state-dir, see 'regionfs find --away', or run: regionfs host forget 'a b'";
@@ -35,6 +55,8 @@ final class CannedData implements WebPage.Source {
             Map.entry("files", 2),
             Map.entry("copies", 3),
             Map.entry("copyBytes", 1 << 27),
+            Map.entry("cachedFiles", 9),
+            Map.entry("cachedBytes", 1 << 28),
             Map.entry("passthroughFiles", 1),
             Map.entry("reads", requests(1234)),
             Map.entry("writes", requests(0)),
@@ -54,7 +76,9 @@ final class CannedData implements WebPage.Source {
             "files",
             List.of(USE),
             "caches",
-            List.of(CACHE),
+            List.of(COPIES, ORIGIN, CACHE),
+            "persisted",
+            List.of(PERSISTED),
             "metadata",
             Map.of(
                 "reachable",

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.regionfs.admin.CacheUse;
+import io.regionfs.admin.Persisted;
 import io.regionfs.fuse.activity.RequestCounts;
 import io.regionfs.fuse.protocol.Opcode;
 import java.util.List;
@@ -16,13 +17,34 @@ class NodeMetricsTest {
     PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     List<CacheUse> caches = List.of(CannedData.CACHE, CannedData.CACHE);
     new NodeMetrics(registry)
-        .observeHealth(() -> new ClusterHealth(List.of(), null, caches, List.of(CannedData.USE)));
+        .observeHealth(
+            () -> new ClusterHealth(List.of(), null, caches, List.of(), List.of(CannedData.USE)));
 
     assertThat(registry.scrape())
         .containsPattern("regionfs_cache_evictions_total\\{directory=.*,kind=\"evicting\"} 9.0")
         .contains(
             "regionfs_hot_file_requests{cached_at=\"host-1\",inode=\"5\",stored_at=\"host-2\",used_by=\"host-1\"} 1236.0")
         .doesNotContain("regionfs_cache_losses_total{");
+    registry.close();
+  }
+
+  @Test
+  void aDirectoryWithSeveralTargetsShowsItsWorst() {
+    PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+    List<Persisted> all =
+        List.of(
+            new Persisted("a", "/ck", "s3://secret", 7, 9000, 1, 1, "quiet", null),
+            new Persisted("a", "/ck", "/nfs/secret", 3, 4000, 1, 1, "quiet", "no space"),
+            new Persisted("b", "/logs", "/nfs/logs", 1, 2000, 1, 1, "quiet", null));
+    new NodeMetrics(registry)
+        .observeHealth(() -> new ClusterHealth(List.of(), null, List.of(), all, List.of()));
+
+    assertThat(registry.scrape())
+        .contains(
+            "regionfs_persist_failing{directory=\"/ck\"} 1.0",
+            "regionfs_persist_failing{directory=\"/logs\"} 0.0",
+            "regionfs_persist_generation_timestamp_seconds{directory=\"/ck\"} 4.0")
+        .doesNotContain("secret");
     registry.close();
   }
 

@@ -16,6 +16,7 @@ import io.regionfs.proto.Activity;
 import io.regionfs.proto.FileGroup;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileLayout;
+import io.regionfs.proto.PersistedDirectory;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
@@ -70,6 +71,20 @@ class TroublesTest {
         new Troubles(new ManualDeployment(null)).of(hosts, files, service);
     assertThat(found).allSatisfy(one -> assertThat(one.cure()).isNotEmpty());
     return found.stream().map(one -> one.host() + ": " + one.text()).toList();
+  }
+
+  @Test
+  void aFailingPersistIsATroubleThatOtherUsersDoNotSee() {
+    PersistedDirectory well =
+        PersistedDirectory.newBuilder().setPath("/ck").setTarget("/nfs/run").build();
+    Activity.Builder activity = WELL.toBuilder().addPersisted(well);
+    assertThat(of(List.of(host("a", true, activity.build())))).isEmpty();
+
+    activity.addPersisted(well.toBuilder().setFailure("no space"));
+    List<Host> hosts = List.of(host("a", true, activity.build()));
+    assertThat(of(hosts)).containsExactly("a: does not persist /ck to /nfs/run: no space");
+    assertThat(new Troubles(new ManualDeployment(null)).of(hosts, hurt(hosts), SERVICE))
+        .allMatch(Troubles::namesPath);
   }
 
   @Test

@@ -23,6 +23,11 @@ class RunCacheIT {
       Shell.Result result = hosts.on("gpu01", script).succeeded();
       assertThat(result.out()).isEqualTo("f\nindex\none\n3145728\n");
       assertThat(result.err()).containsPattern("/tmp/m/in/b shows \\S+/b: 1 file with 3");
+      assertThat(result.err())
+          .containsPattern("summary: the start took [0-9.]+ s, the command")
+          .containsPattern(
+              "summary: /tmp/m/in/b loaded 3.0 MiB from its origin for 1 open of 3.0 MiB")
+          .containsPattern("summary: /tmp/m/ck has generation 2 of \\S+/saved, .*: 1 file");
       hosts.awaitNoTraces();
     }
   }

@@ -36,7 +36,9 @@ record CacheRefresh(Importer importer, MountedPath top) {
       err.println(
           "some users cannot reach "
               + done.restricted()
-              + ", so the cache refuses them too. 'cache add --share' would admit them");
+              + ", so the cache refuses them too. "
+              + (importer.ownsCluster() ? "--cache-share" : "'cache add --share'")
+              + " would admit them");
     }
     err.flush();
     String shown =

@@ -1,6 +1,7 @@
 package io.regionfs.cli.persist;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Persisted;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
 import io.regionfs.archive.Progress;
@@ -47,6 +48,10 @@ public final class Schedule implements AutoCloseable {
   private static final Duration LEAST_WARNING_PAUSE = Duration.ofSeconds(10);
   private static final Duration USUAL_WARNING_PAUSE = Duration.ofMinutes(1);
   private static final Duration MOST_INTERVAL = Duration.ofDays(365);
+
+  /** A pass that sends nothing for so long counts as failing. */
+  private static final Duration STALLED = Duration.ofMinutes(5);
+
   private static final int MOST_NAMED = 10;
   private static final Duration LEAST_LOOK_PAUSE = Duration.ofMillis(500);
 
@@ -64,6 +69,7 @@ public final class Schedule implements AutoCloseable {
   private final Target target;
   private final Persister persister;
   private final Output output;
+  private final PersistBeacon beacon;
   private final ExecutorService passes = DaemonThreads.pool(1, "regionfs-persist");
   private final Semaphore wakeUps = new Semaphore(0);
   private final Set<String> warned = new HashSet<>();
@@ -126,6 +132,7 @@ public final class Schedule implements AutoCloseable {
     this.target = target;
     this.persister = new Persister(directory, target, options);
     this.output = output;
+    this.beacon = new PersistBeacon(directory, target.toString());
     this.quiet = options.quiet();
   }
 
@@ -158,6 +165,12 @@ public final class Schedule implements AutoCloseable {
 
   public void onLoaded(Restore restore) throws IOException {
     persister.onLoaded(restore);
+    beacon.onSafe(restore.manifest(), "loaded");
+  }
+
+  /** The newest generation, and whether newer changes fail to reach the target. For any thread. */
+  public Persisted state() {
+    return beacon.now();
   }
 
   /** The pass before {@link #repeat}. Throws unless the job's next changes may cure its failure. */
@@ -287,7 +300,8 @@ public final class Schedule implements AutoCloseable {
     awaitsQuiet = false;
     Future<Persister.Outcome> running =
         passes.submit(() -> isLast ? confirm(persister.persist(sent)) : persister.persist(sent));
-    while (true) {
+    long advanced = start;
+    for (long done = 0; ; ) {
       try {
         return report(running.get(late.toNanos(), TimeUnit.NANOSECONDS), sent, start);
       } catch (TimeoutException e) {
@@ -295,8 +309,18 @@ public final class Schedule implements AutoCloseable {
         output.warnings.accept(
             "%s: sent %s of %s to %s in %s%s"
                 .formatted(lateness, Sizes.format(sent.bytes()), directory, target, time, age()));
+        if (sent.bytes() + sent.files() > done) {
+          done = sent.bytes() + sent.files();
+          advanced = System.nanoTime();
+        } else if (System.nanoTime() - advanced > STALLED.toNanos()) {
+          beacon.onFailed(
+              "a pass has sent nothing for %s: check the target's server"
+                  .formatted(text(Duration.ofNanos(System.nanoTime() - advanced))));
+        }
       } catch (ExecutionException e) {
         Throwable cause = Objects.requireNonNull(e.getCause());
+        boolean isEmpty = cause instanceof RefusedException refusal && refusal.isEmpty();
+        beacon.onFailed(isEmpty ? null : reason(cause)); // without files, none can be lost
         throw new CommandException(
             "%s was not persisted to %s: %s%s".formatted(directory, target, reason(cause), age()),
             cause);
@@ -346,6 +370,7 @@ public final class Schedule implements AutoCloseable {
         .map(failure -> "warning: %s was not pruned: %s".formatted(target, reason(failure)))
         .ifPresent(output.warnings);
     Manifest manifest = outcome.manifest();
+    beacon.onSafe(manifest, outcome.stability().word());
     if (outcome.stability().isWhole() && lacksMarker(manifest) && warned.add("marker")) {
       output.warnings.accept(
           "no file in %s matches the marker yet: is it the file that the job writes last?"
@@ -385,7 +410,8 @@ public final class Schedule implements AutoCloseable {
     return text(Duration.between(manifest.header().time(), Instant.now()));
   }
 
-  private static String text(Duration time) {
+  /** A time for people: 5 s, 3 min. */
+  public static String text(Duration time) {
     if (time.toMinutes() < 2) {
       return Math.max(0, time.toSeconds()) + " s";
     }
@@ -398,6 +424,7 @@ public final class Schedule implements AutoCloseable {
   @Override
   public void close() {
     passes.shutdownNow();
+    beacon.close();
     persister.close();
   }
 }

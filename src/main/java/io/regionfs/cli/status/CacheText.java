@@ -29,28 +29,29 @@ final class CacheText {
             number(title.apply("hits")).optional(4),
             number(title.apply("misses")).optional(3),
             number(title.apply("hit rate")),
+            number(title.apply("loaded")).optional(5),
             number(title.apply("evicted")),
             number(title.apply("expired")).optional(1),
             number(title.apply("lost")).optional(1),
             text(title.apply("cache")));
+    boolean hasOrigins = caches.stream().anyMatch(cache -> cache.kind().equals(CacheUse.ORIGIN));
     for (CacheUse cache : caches) {
+      // The opens of a cache count there too, with another meaning of a hit.
+      boolean repeats = hasOrigins && cache.kind().equals(CacheUse.REPLICAS);
+      Long loaded = cache.loadedBytes();
       table.row(
           Counts.format(cache.files()),
           Sizes.format(cache.bytes()),
-          Counts.format(cache.hits()),
-          Counts.format(cache.misses()),
-          hitRate(cache.hits(), cache.misses()),
+          repeats ? "-" : Counts.format(cache.hits()),
+          repeats ? "-" : Counts.format(cache.misses()),
+          repeats ? "-" : cache.hitRate(),
+          loaded == null ? "-" : Sizes.format(loaded),
           count(cache.evictions()),
           count(cache.expired()),
           count(cache.lost()),
           Objects.requireNonNullElse(cache.directory(), "cached copies"));
     }
     return table;
-  }
-
-  /** Rounded down, so that 100% means no miss. */
-  private static String hitRate(long hits, long misses) {
-    return hits + misses == 0 ? "-" : 100 * hits / (hits + misses) + "%";
   }
 
   private static String count(@Nullable Long value) {

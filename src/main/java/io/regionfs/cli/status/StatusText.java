@@ -9,6 +9,7 @@ import io.regionfs.admin.MissingFeature;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.cli.output.Screen;
 import io.regionfs.cli.output.Table;
+import io.regionfs.cli.persist.PersistedText;
 import io.regionfs.daemon.OpenPorts;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
@@ -46,6 +47,8 @@ public final class StatusText {
     mount(status, out);
     memory(status, out);
     line(out, "data calls", calls(status.homeCalls()));
+    long now = System.currentTimeMillis();
+    status.persisted().forEach(one -> line(out, "persisted", PersistedText.line(one, now)));
     status.hotFiles().forEach(file -> line(out, "hot file", CacheText.sentence(file)));
     if (!status.caches().isEmpty()) {
       out.println();

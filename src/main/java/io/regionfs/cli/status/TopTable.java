@@ -8,6 +8,7 @@ import io.regionfs.admin.ActivityReply.Host;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.cli.output.Screen;
 import io.regionfs.cli.output.Table;
+import io.regionfs.cli.persist.PersistedText;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.TerminalText;
@@ -82,6 +83,10 @@ final class TopTable {
           CacheText.table(report.caches(), title -> title.toUpperCase(Locale.ROOT)),
           skip,
           row -> Style.PLAIN);
+    }
+    if (!report.persisted().isEmpty()) {
+      table.plain("");
+      report.persisted().forEach(one -> table.plain(PersistedText.line(one, report.time())));
     }
     List<ActivityReply.FileUse> files = report.files();
     if (!files.isEmpty()) {

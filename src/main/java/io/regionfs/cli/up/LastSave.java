@@ -32,6 +32,7 @@ record LastSave(
     ServiceWatch service,
     PersistedDirectories persisted,
     UnsavedFiles unsaved,
+    RunSummary summary,
     boolean deletes) {
   private static final long SIGNAL_MILLIS = 500;
 
@@ -112,6 +113,7 @@ record LastSave(
       List<String> mounted = List.copyOf(kept.replies().keySet());
       save(mounted);
       saved = true;
+      summary.awaitCounts();
       service.close();
       Agents.Results<AgentCall.Empty> removed =
           agents.each("unmounting", plan.hosts(), AgentCall.REMOVE, host -> Agents.NOTHING);

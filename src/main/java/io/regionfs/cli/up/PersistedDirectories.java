@@ -1,6 +1,7 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.Persisted;
 import io.regionfs.archive.Progress;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.cli.persist.Schedule;
@@ -289,6 +290,10 @@ final class PersistedDirectories implements AutoCloseable {
       }
     }
     return unsaved.isEmpty();
+  }
+
+  List<Persisted> states() {
+    return directories.stream().map(one -> one.schedule.state()).toList();
   }
 
   /** The commands that persist what {@link #finish} has not. */

@@ -269,24 +269,28 @@ public final class RunCommand implements Callable<Integer> {
     UnsavedFiles unsaved =
         new UnsavedFiles(Path.of(plan.mountPoint()), persisted.paths(), Instant.now(), stagesIn);
     Runnable endRoomWatch = CheckpointRoom.watch(persisted.paths(), this::say);
+    RunSummary summary = new RunSummary(plan.mountPoint());
+    summary.onCommandStarts();
     int exitCode = process.run(words, variables(cluster), agents, plan);
     running.set(false);
     endRoomWatch.run();
     if (service.isLost()) {
       return LOST;
     }
+    summary.onCommandEnded();
     persisted.onCommandEnded(
         process.wasKilled() ? PersistedDirectories.KILLED : exitCode,
         jobEnd.signalled(),
         () -> process.wasSignalled() || jobEnd.wasWarned(agents, cluster.hosts()));
     boolean requeues = requeue && jobEnd.wasWarned(agents, cluster.hosts());
     boolean succeeded =
-        new LastSave(cluster, agents, service, persisted, unsaved, stageOutDelete)
+        new LastSave(cluster, agents, service, persisted, unsaved, summary, stageOutDelete)
             .run(jobEnd.hasBegun() && !plan.job().isEmpty());
     service.close();
     if (!succeeded && service.isLost()) {
       return LOST;
     }
+    summary.print(agents.reporter(), persisted.states());
     // A job that cannot persist would repeat the same work for ever.
     if (requeues && persisted.remedies().isEmpty()) {
       agents.close();

@@ -12,6 +12,7 @@ import io.regionfs.fuse.protocol.RequestLayout.Mkdir;
 import io.regionfs.fuse.protocol.RequestLayout.Write;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /** What programs do in a mount. Safe for use by many threads. */
@@ -22,9 +23,15 @@ public final class MountActivity {
   private final RequestCounts requests = new RequestCounts();
   private final BusyFiles files = new BusyFiles(System::nanoTime);
   private final RecentNames names = new RecentNames();
+  private final LongAdder readBytes = new LongAdder();
 
   public RequestCounts requests() {
     return requests;
+  }
+
+  /** What all READ requests have returned, wherever the bytes came from. */
+  public long readBytes() {
+    return readBytes.sum();
   }
 
   public BusyFiles files() {
@@ -71,7 +78,10 @@ public final class MountActivity {
       return; // from here on, the request is known to be complete
     }
     switch (opcode) {
-      case Opcode.READ -> files.read(in.node().value(), out.dataBytes());
+      case Opcode.READ -> {
+        readBytes.add(out.dataBytes());
+        files.read(in.node().value(), out.dataBytes());
+      }
       case Opcode.OPEN -> files.opened(in.node().value());
       case Opcode.WRITE -> files.written(in.node().value(), in.int32(Write.SIZE));
       default -> {

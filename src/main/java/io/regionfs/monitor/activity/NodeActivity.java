@@ -61,6 +61,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   private final List<ByteCounts> ways;
   private final Supplier<Map<Long, CacheCounts>> origins;
   private final Supplier<String> trouble;
+  private final PersistReports persisted = new PersistReports(System::nanoTime);
   private final ActivityLog log;
   private final ScheduledExecutorService thread = DaemonThreads.timer("activity");
 
@@ -96,13 +97,17 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     Future<?> unused = thread.scheduleAtFixedRate(this::count, 1, 1, TimeUnit.SECONDS);
   }
 
+  public PersistReports persisted() {
+    return persisted;
+  }
+
   private ActivityLog.Counters counters() {
     return new ActivityLog.Counters(
         System.nanoTime(),
         activity.requests().of(Opcode.READ),
         activity.requests().of(Opcode.WRITE),
         activity.requests().others(Opcode.READ, Opcode.WRITE),
-        ways.stream().mapToLong(ByteCounts::readBytes).sum(),
+        activity.readBytes(),
         ways.stream().mapToLong(ByteCounts::writtenBytes).sum(),
         lent.status().allocatedBytes());
   }
@@ -160,6 +165,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         .setUncopiedFiles(replicator.uncopiedRegionCount())
         .addAllBusiest(busiest(Math.max(files, Math.min(MOST_FILES, query.getMostBusyFiles()))))
         .putAllOrigins(origins.get())
+        .addAllPersisted(persisted.all())
         .setCachedReplicas(counts(cached.status()))
         .addAllCached(query.getCachedOfList().stream().filter(this::isCached).toList())
         .addAllHistory(log.history(query.getHistorySeconds(), System.nanoTime()))

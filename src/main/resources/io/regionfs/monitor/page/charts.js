@@ -16,6 +16,10 @@ const Format = {
     const number = value / 1024 ** power;
     return `${number < 100 && power ? +number.toFixed(1) : Math.round(number)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'][power]}`;
   },
+  age(seconds) {
+    if (seconds < 120) return `${Math.max(0, Math.floor(seconds))} s`;
+    return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
+  },
   time(micros) {
     if (micros < 1e3) return `${Math.round(micros)} µs`;
     return micros < 1e6 ? `${+(micros / 1e3).toPrecision(3)} ms` : `${+(micros / 1e6).toPrecision(3)} s`;

@@ -35,7 +35,7 @@ function addFacts(parent, facts) {
 
 /** Adds a sentence, with commands and options as code. Commands are in quotes, or at the end after "run:". */
 function addSentence(parent, text) {
-  visible(text).split(/('regionfs [^']*'|(?<=run: ).+|(?<![\w-])--[a-z][a-z-]*)/).forEach((part, i) => {
+  visible(text).split(/('regionfs [^']*'|(?<= run: ).+|(?<![\w-])--[a-z][a-z-]*)/).forEach((part, i) => {
     if (i % 2 === 0) parent.append(part);
     else add(parent, 'code', '', part.replace(/^'(.*)'$/, '$1'));
   });
@@ -119,8 +119,12 @@ function showMap(map, host) {
     const part = parts[i];
     block(map, place, part.kind, part.text, `${part.title}: ${Format.bytes(part.size)}`);
   });
-  const free = Format.bytes(Math.max(0, host.lentBytes - host.usedBytes));
-  block(map, [used, 0, width - used, height], 'free', `${free} free`, `${free} free`);
+  const spare = Math.max(0, host.lentBytes - host.usedBytes);
+  const cachedBytes = Math.min(spare, host.cachedBytes ?? 0);
+  const cached = (cachedBytes / Math.max(1, host.lentBytes)) * width;
+  if (cached > 0) block(map, [used, 0, cached, height], 'cached', 'cached', `cached copies: ${Format.bytes(host.cachedBytes)}`);
+  const free = Format.bytes(spare - cachedBytes);
+  block(map, [used + cached, 0, width - used - cached, height], 'free', `${free} free`, `${free} free`);
 }
 
 function showHost(card, host) {
@@ -131,7 +135,10 @@ function showHost(card, host) {
     add(card, 'p', 'figures', `was at ${host.address}`);
     return;
   }
-  addFacts(add(title, 'p', 'figures'), [`${Format.bytes(host.usedBytes)} of ${Format.bytes(host.lentBytes)}`]);
+  addFacts(add(title, 'p', 'figures'), [
+    `${Format.bytes(host.usedBytes)} of ${Format.bytes(host.lentBytes)}`,
+    host.cachedBytes > 0 && `${Format.bytes(host.cachedBytes)} cached`,
+  ]);
   showMap(add(card, 'div', 'map'), host);
   const line = (...facts) => addFacts(add(card, 'p', 'figures'), facts);
   line(`home of ${Format.of(host.files, 'file')}`, host.copies > 0 && `holds ${Format.of(host.copies, 'copy', 'copies')}`);
@@ -139,24 +146,61 @@ function showHost(card, host) {
     const {rate, meanMicros} = host[kind];
     line(`${Format.count(rate)} ${kind}/s`, `${Format.bytes(bytes)}/s`, rate > 0 && Format.time(meanMicros));
   }
-  if (host.cachedFiles > 0) line(Format.of(host.cachedFiles, 'cached copy', 'cached copies'), Format.bytes(host.cachedBytes));
+  if (host.cachedFiles > 0) line(Format.of(host.cachedFiles, 'cached copy', 'cached copies'));
   if (host.passthroughFiles > 0) line(`${Format.of(host.passthroughFiles, 'file')} open by passthrough`);
 }
 
-function showCaches(caches) {
-  find('caches').hidden = caches.length === 0;
-  const rows = document.querySelector('#caches tbody');
-  rows.replaceChildren();
-  caches.forEach((cache) => {
-    const row = add(rows, 'tr');
-    add(add(row, 'td'), 'bdi', '', cache.directory === null ? 'cached copies' : visible(cache.directory));
-    const opens = cache.hits + cache.misses;
-    add(row, 'td', '', opens === 0 ? '-' : `${Math.floor((100 * cache.hits) / opens)}%`);
-    const count = (value) => add(row, 'td', '', value === null ? '-' : Format.count(value));
-    [cache.hits, cache.misses, cache.files].forEach(count);
-    add(row, 'td', '', Format.bytes(cache.bytes));
-    [cache.evictions, cache.expired, cache.lost].forEach(count);
+/** Fills the table of a section. A column is a title and a function that gives a row's text, or null. Empty columns are left out. */
+function showTable(section, rows, columns) {
+  section.hidden = rows.length === 0;
+  const shown = columns.filter(([, text]) => rows.some((row) => text(row) !== null));
+  const table = section.querySelector('table');
+  table.replaceChildren();
+  const titles = add(add(table, 'thead'), 'tr');
+  shown.forEach(([title]) => (add(titles, 'th', '', title).scope = 'col'));
+  const body = add(table, 'tbody');
+  rows.forEach((row) => {
+    const line = add(body, 'tr', row.failure ? 'failing' : '');
+    shown.forEach(([, text]) => add(add(line, 'td'), 'bdi', '', text(row) ?? '-'));
   });
+}
+
+/** The cached copies hold the memory of all caches with an origin, and count their opens again. Beside those, they are only a note. */
+function showCaches(caches) {
+  const copies = caches.some((cache) => cache.kind === 'origin') && caches.find((cache) => cache.kind === 'replicas');
+  const optional = (key, format) => (cache) => ((cache[key] ?? null) === null ? null : format(cache[key]));
+  showTable(find('caches'), caches.filter((cache) => cache !== copies), [
+    ['Cache', (cache) => (cache.directory === null ? 'cached copies' : visible(cache.directory))],
+    ['Hit rate', ({hits, misses}) => (hits + misses === 0 ? '-' : `${Math.floor((100 * hits) / (hits + misses))}%`)],
+    ['Hits', optional('hits', Format.count)],
+    ['Misses', optional('misses', Format.count)],
+    ['From the origin', optional('loadedBytes', Format.bytes)],
+    ['Opened', optional('openedBytes', Format.bytes)],
+    ['Read', optional('readBytes', Format.bytes)],
+    ['Files', optional('files', Format.count)],
+    ['Memory', optional('bytes', Format.bytes)],
+    ['Evicted', optional('evictions', Format.count)],
+    ['Expired', optional('expired', Format.count)],
+    ['Lost', optional('lost', Format.count)],
+  ]);
+  document.querySelector('#caches .note').textContent = copies
+    ? `The hosts have ${Format.of(copies.files, 'cached copy', 'cached copies')} with ${Format.bytes(copies.bytes)}, ` +
+      `and have evicted ${Format.count(copies.evictions)}. Reads from the page cache and by passthrough are not counted.`
+    : '';
+}
+
+function showPersisted(directories, now) {
+  const ofGeneration = (text) => (one) => (one.generation === 0 ? '-' : text(one));
+  showTable(find('persisted'), directories, [
+    ['Directory', (one) => visible(one.directory)],
+    ['Target', (one) => visible(one.target)],
+    ['State', (one) => (one.failure ? '✕ failing' : one.state || '-')],
+    ['Generation', ofGeneration((one) => String(one.generation))],
+    ['Age', ofGeneration((one) => Format.age((now - one.time) / 1000))],
+    ['Files', ofGeneration((one) => Format.count(one.files))],
+    ['Size', ofGeneration((one) => Format.bytes(one.bytes))],
+    ['Host', (one) => one.host],
+  ]);
 }
 
 function showFiles(files) {
@@ -205,6 +249,7 @@ function showNow(report) {
     `${up.length} of ${Format.of(report.hosts.length, 'host')} up`,
     report.metadata.reachable && Format.of(report.metadata.inodes - 1, 'file'), // without the root, as status counts
     `${sum('usedBytes')} of ${sum('lentBytes')} used`,
+    up.some((host) => host.cachedBytes > 0) && `${sum('cachedBytes')} cached`,
     time,
   ]);
   showTroubles(report.trouble);
@@ -215,6 +260,7 @@ function showNow(report) {
   const cards = report.hosts.map(() => add(find('hosts'), 'div', 'card'));
   report.hosts.forEach((host, i) => showHost(cards[i], host));
   showCaches(report.caches);
+  showPersisted(report.persisted ?? [], report.time);
   showFiles(report.files);
   showMetadata(report.metadata);
 }

@@ -1,0 +1,34 @@
+package io.regionfs.cli.persist;
+
+import io.regionfs.admin.Persisted;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.posix.TerminalText;
+import java.time.Duration;
+
+/** A persisted directory, as {@code status}, {@code top} and the summary of {@code run} show it. */
+public final class PersistedText {
+  private PersistedText() {}
+
+  /**
+   * @param now in milliseconds since 1970
+   */
+  public static String line(Persisted one, long now) {
+    String generation =
+        one.generation() == 0
+            ? "no generation in " + one.target()
+            : "generation %d of %s, %s old: %s, %s, %s"
+                .formatted(
+                    one.generation(),
+                    one.target(),
+                    Schedule.text(Duration.ofMillis(now - one.time())),
+                    Counts.files(one.files()),
+                    Sizes.format(one.bytes()),
+                    one.state());
+    return TerminalText.escape(
+        one.directory()
+            + " has "
+            + generation
+            + (one.failure() == null ? "" : "; newer changes are not persisted"));
+  }
+}

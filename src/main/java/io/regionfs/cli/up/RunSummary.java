@@ -1,0 +1,143 @@
+package io.regionfs.cli.up;
+
+import io.regionfs.admin.CacheUse;
+import io.regionfs.admin.CommandException;
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.NodeStatus;
+import io.regionfs.admin.Persisted;
+import io.regionfs.cli.persist.PersistedText;
+import io.regionfs.cli.persist.Schedule;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.MountedNodes;
+import io.regionfs.model.Counts;
+import io.regionfs.model.Sizes;
+import io.regionfs.posix.MountTable;
+import io.regionfs.temporary.Reporter;
+import io.regionfs.threads.DaemonThreads;
+import java.lang.management.ManagementFactory;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The last lines of {@code run}: its times, what each cache did, and the last generations. The
+ * counters end with the cluster, so this host's node is asked for them during the last pass. For
+ * one thread at a time.
+ */
+final class RunSummary {
+  /** A node waits 2 s for a host that has died. */
+  private static final Duration PATIENCE = Duration.ofSeconds(5);
+
+  private static final String PREFIX = "summary: ";
+
+  private final String mountPoint;
+  private long startedNanos;
+  private long endedNanos;
+  private CompletableFuture<List<String>> caches = CompletableFuture.completedFuture(List.of());
+
+  RunSummary(String mountPoint) {
+    this.mountPoint = mountPoint;
+  }
+
+  void onCommandStarts() {
+    startedNanos = System.nanoTime();
+  }
+
+  /** Returns at once. */
+  void onCommandEnded() {
+    endedNanos = System.nanoTime();
+    caches =
+        CompletableFuture.supplyAsync(this::askNode, task -> DaemonThreads.start(task, "summary"))
+            .exceptionally(failure -> unknown("internal error: " + failure.getCause()))
+            .completeOnTimeout(
+                unknown("this host's node has not answered in time"),
+                PATIENCE.toMillis(),
+                TimeUnit.MILLISECONDS);
+  }
+
+  /** To be called before the mounts end. */
+  void awaitCounts() {
+    var unused = caches.join();
+  }
+
+  private List<String> askNode() {
+    try {
+      return MountedNodes.ofThisUser()
+          .at(Directories.mountPoint(Path.of(mountPoint), MountTable.now()))
+          .map(node -> cacheLines(mountPoint, node.control().ask(ControlCommand.STATUS)))
+          .orElse(List.of());
+    } catch (CommandException e) {
+      return unknown(String.valueOf(e.getMessage()));
+    }
+  }
+
+  private static List<String> unknown(String reason) {
+    return List.of("the counts of caches are not known: " + reason);
+  }
+
+  static List<String> cacheLines(String mountPoint, NodeStatus status) {
+    if (!status.metadata().reachable()) {
+      return unknown("the metadata service does not answer");
+    }
+    List<String> lines = new ArrayList<>();
+    status.caches().stream()
+        .filter(cache -> cache.kind().equals(CacheUse.ORIGIN))
+        .forEach(cache -> lines.add(mountPoint + cache.directory() + " " + use(cache)));
+    List<String> down =
+        status.nodes().stream()
+            .filter(host -> !host.alive() && !host.program())
+            .map(HostMessages.Host::name)
+            .toList();
+    if (!lines.isEmpty() && !down.isEmpty()) {
+      lines.add("these counts lack the hosts that are down: " + Reporter.some(down));
+    }
+    return lines;
+  }
+
+  private static String use(CacheUse cache) {
+    long opens = cache.hits() + cache.misses();
+    String loaded = "loaded " + size(cache.loadedBytes()) + " from its origin";
+    return opens == 0
+        ? loaded + "; no file was opened"
+        : "%s for %s of %s (%s hits); programs read %s, not counting the page cache"
+            .formatted(
+                loaded,
+                Counts.of(opens, "open"),
+                size(cache.openedBytes()),
+                cache.hitRate(),
+                size(cache.readBytes()));
+  }
+
+  private static String size(@Nullable Long bytes) {
+    return Sizes.format(Objects.requireNonNullElse(bytes, 0L));
+  }
+
+  void print(Reporter reporter, List<Persisted> persisted) {
+    List<String> lines = new ArrayList<>(caches.join());
+    persisted.forEach(one -> lines.add(PersistedText.line(one, System.currentTimeMillis())));
+    long uptimeMillis = ManagementFactory.getRuntimeMXBean().getUptime();
+    long beginNanos = System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(uptimeMillis);
+    reporter.say(
+        PREFIX
+            + "the start took %s, the command %s, and the end %s"
+                .formatted(
+                    time(startedNanos - beginNanos),
+                    time(endedNanos - startedNanos),
+                    time(System.nanoTime() - endedNanos)));
+    lines.forEach(line -> reporter.say(PREFIX + line));
+  }
+
+  private static String time(long nanos) {
+    Duration time = Duration.ofNanos(nanos);
+    return time.toMinutes() < 2
+        ? String.format(Locale.ROOT, "%.1f s", nanos / 1e9)
+        : Schedule.text(time);
+  }
+}
