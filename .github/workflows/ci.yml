@@ -50,21 +50,6 @@ jobs:
   packages:
     if: github.event_name == 'push' && github.ref_type == 'tag'
     needs: checks
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
     permissions:
       contents: write
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          fetch-depth: 0
-          persist-credentials: false
-      - uses: ./.github/actions/prepare
-      - run: sudo env "PATH=$PATH" scripts/package --kubernetes
-      - name: Draft a release, if the tag is the version of pom.xml
-        working-directory: target/package
-        env:
-          GH_TOKEN: ${{ github.token }}
-        run: |
-          ls "regionfs_${GITHUB_REF_NAME#v}_amd64.deb"
-          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes 'See CHANGELOG.md.' regionfs* SHA256SUMS
+    uses: ./.github/workflows/packages.yml
