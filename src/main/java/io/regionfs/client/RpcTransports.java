@@ -51,6 +51,7 @@ public final class RpcTransports {
         DarpcOptions.defaults().within(fabric.workRequests(), fabric.completions()),
         fabric.device() == FabricSelection.Device.VERBS ? address : null,
         secret,
-        readOnly);
+        readOnly,
+        fabric.lockedMemory());
   }
 }

@@ -35,7 +35,7 @@ final class ForwardedWriter {
       throws TransferException, RpcException, InterruptedException {
     for (int done = 0; done < length; ) {
       int bytes = Math.min(CHUNK_BYTES, length - done);
-      Local part = new Local(local.address() + done, local.key());
+      Local part = local.plus(done);
       store(transfer, Store.newBuilder().setOffset(offset + done), bytes, part);
       done += bytes;
     }
@@ -70,7 +70,7 @@ final class ForwardedWriter {
       Store.Builder store = describe(some.from(at), transfer.region()).setOffset(offset + at);
       int bytes = some.last() - at;
       try {
-        store(transfer, store, bytes, new Local(local.address() + at, local.key()));
+        store(transfer, store, bytes, local.plus(at));
       } catch (FsException e) {
         if (e.errno() != Errno.EAGAIN
             || bytes <= RemoteAppender.MAX_INLINE_BYTES

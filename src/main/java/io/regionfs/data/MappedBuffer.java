@@ -1,5 +1,7 @@
 package io.regionfs.data;
 
+import io.regionfs.verbs.LockedMemory;
+import io.regionfs.data.Transfer.Local;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -10,7 +12,6 @@ import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.RegisteredMemory;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Mapped memory, registered as the local end of transfers. With the software device, a page takes
@@ -18,61 +19,97 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MappedBuffer implements TransferBuffer {
 
-  private final long address;
-
-  private final long mappedBytes;
-
+  private final Local start;
   private final int capacity;
-  private final int key;
 
-  /** Null: the memory belongs to somebody else. */
-  private final @Nullable RegisteredMemory memory;
+  /** Frees what the buffer owns. */
+  private final Runnable end;
 
   private final AtomicBoolean closed = new AtomicBoolean();
 
-  private MappedBuffer(
-      long address, long mappedBytes, int capacity, int key, @Nullable RegisteredMemory memory) {
-    this.key = key;
-    this.address = address;
-    this.mappedBytes = mappedBytes;
+  private MappedBuffer(Local start, int capacity, Runnable end) {
+    this.start = start;
     this.capacity = capacity;
-    this.memory = memory;
+    this.end = end;
   }
 
-  /** ENOMEM if there is no memory, or the device cannot register it. */
+  /**
+   * A buffer that stays registered, for the few small ones whose {@link #key} is needed. ENOMEM if
+   * there is no memory, or the device cannot register it.
+   */
   @MustBeClosed
   public static MappedBuffer make(Fabric fabric, int bytes) {
+    long mapped = wholePages(bytes);
+    return registered(fabric, map(mapped), mapped, bytes, () -> {});
+  }
+
+  /**
+   * A buffer for the reads and writes of regions. If locked memory is short, it is registered only
+   * {@linkplain BufferTurn during its transfers}. ENOMEM.
+   */
+  @SuppressWarnings("MustBeClosedChecker") // the caller closes it
+  static MappedBuffer forTransfers(Fabric fabric, int bytes) {
+    long mapped = wholePages(bytes);
+    long address = map(mapped);
+    LockedMemory locked = fabric.lockedMemory();
+    if (locked.tryKeep(mapped)) {
+      return registered(fabric, address, mapped, bytes, () -> locked.release(mapped));
+    }
+    return new MappedBuffer(
+        new Local(address, 0, new BufferTurn.Unregistered(fabric, address, mapped)),
+        bytes,
+        () -> LibC.INSTANCE.munmap(address, mapped));
+  }
+
+  private static long wholePages(int bytes) {
     if (bytes <= 0) {
       throw new IllegalArgumentException("buffer of " + bytes + " bytes");
     }
-    long mapped = ((long) bytes + KernelPage.BYTES - 1) / KernelPage.BYTES * KernelPage.BYTES;
-    long address =
-        LibC.INSTANCE.mmap(
-            0,
-            mapped,
-            LibC.PROT_READ | LibC.PROT_WRITE,
-            LibC.MAP_PRIVATE | LibC.MAP_ANONYMOUS | LibC.MAP_NORESERVE,
-            -1,
-            0);
+    return ((long) bytes + KernelPage.BYTES - 1) / KernelPage.BYTES * KernelPage.BYTES;
+  }
+
+  private static long map(long bytes) {
+    int flags = LibC.MAP_PRIVATE | LibC.MAP_ANONYMOUS | LibC.MAP_NORESERVE;
+    long address = LibC.INSTANCE.mmap(0, bytes, LibC.PROT_READ | LibC.PROT_WRITE, flags, -1, 0);
     if (address == -1) {
-      throw new FsException(Errno.ENOMEM, "cannot map " + mapped + " bytes");
+      throw new FsException(Errno.ENOMEM, "cannot map " + bytes + " bytes");
     }
-    return adopt(fabric, address, mapped, bytes);
+    return address;
   }
 
   /** Registers a mapping, which ends with the buffer or with the failure. ENOMEM. */
   @MustBeClosed
   public static MappedBuffer adopt(Fabric fabric, long address, int bytes) {
-    return adopt(fabric, address, bytes, bytes);
+    LockedMemory locked = fabric.lockedMemory();
+    if (!locked.tryKeep(bytes)) {
+      LibC.INSTANCE.munmap(address, bytes);
+      throw new FsException(Errno.ENOMEM, "other buffers have the locked memory");
+    }
+    return registered(fabric, address, bytes, bytes, () -> locked.release(bytes));
   }
 
+  /**
+   * @param onFreed runs at the end of the buffer, or at the failure
+   */
   @SuppressWarnings("MustBeClosedChecker") // the memory closes with the buffer
-  private static MappedBuffer adopt(Fabric fabric, long address, long mapped, int bytes) {
+  private static MappedBuffer registered(
+      Fabric fabric, long address, long mapped, int bytes, Runnable onFreed) {
+    Runnable free =
+        () -> {
+          LibC.INSTANCE.munmap(address, mapped);
+          onFreed.run();
+        };
     try {
       RegisteredMemory memory = fabric.register(address, mapped, Access.LOCAL);
-      return new MappedBuffer(address, mapped, bytes, memory.localKey(), memory);
+      return new MappedBuffer(
+          new Local(address, memory.localKey()),
+          bytes,
+          () -> {
+            memory.close();
+            free.run();
+          });
     } catch (IOException e) {
-      LibC.INSTANCE.munmap(address, mapped);
+      free.run();
       throw new FsException(Errno.ENOMEM, String.valueOf(e.getMessage()), e);
     }
   }
@@ -90,7 +127,7 @@ public final class MappedBuffer implements TransferBuffer {
 
   @Override
   public long address() {
-    return address;
+    return start.address();
   }
 
   @Override
@@ -100,24 +137,28 @@ public final class MappedBuffer implements TransferBuffer {
 
   /** The rest of the buffer from a position on. Closing it does nothing. */
   MappedBuffer from(int position) {
-    return lent(address + position, capacity - position, key);
+    return new MappedBuffer(at(position), capacity - position, () -> {});
+  }
+
+  Local at(int position) {
+    return start.plus(position);
   }
 
   /** Memory that somebody else has registered. Closing the result does nothing. */
   static MappedBuffer lent(long address, int capacity, int key) {
-    return new MappedBuffer(address, 0, capacity, key, null);
+    return new MappedBuffer(new Local(address, key), capacity, () -> {});
   }
 
-  /** The local key, for work requests of the fabric that the buffer was made with. */
+  /** The local key of a buffer of {@link #make}, for work requests of its fabric. */
   public int key() {
-    return key;
+    assert start.unregistered() == null;
+    return start.key();
   }
 
   @Override
   public void close() {
-    if (memory != null && closed.compareAndSet(false, true)) {
-      memory.close();
-      LibC.INSTANCE.munmap(address, mappedBytes);
+    if (closed.compareAndSet(false, true)) {
+      end.run();
     }
   }
 }

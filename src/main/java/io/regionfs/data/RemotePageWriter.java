@@ -108,7 +108,7 @@ final class RemotePageWriter {
         start = changed.nextChanged(end)) {
       end = changed.runEnd(start);
       transfer.store(
-          map, offset + start, offset + end, new Local(local.address() + start, local.key()));
+          map, offset + start, offset + end, local.plus(start));
     }
   }
 }

@@ -250,7 +250,7 @@ final class RemoteRegion implements Region {
       sink.accept(buffer.address(), 0);
       return;
     }
-    Local local = new Local(buffer.address(), buffer.key());
+    Local local = buffer.at(0);
     int count = untilRead(transfer -> RemoteReader.read(transfer, offset, offset + wanted, local));
     if (access.leases() != null) {
       access.leases().settle(this, offset, offset + count);
@@ -608,7 +608,7 @@ final class RemoteRegion implements Region {
       throw new IllegalArgumentException(
           length + " bytes at " + position + " of a buffer of " + buffer.capacity());
     }
-    return new Local(buffer.address() + position, buffer.key());
+    return buffer.at(position);
   }
 
   /** The home then frees what was allocated ahead of the writes under the lease. */

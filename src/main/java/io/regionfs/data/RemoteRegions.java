@@ -405,24 +405,25 @@ public final class RemoteRegions implements Regions {
    * @throws FsException EOPNOTSUPP if that fails; nothing is transferred afterwards
    */
   public void readExposed(NodeId host, long address, int key, long target, int length) {
-    try (RegisteredMemory memory = fabric.register(target, length, Access.LOCAL)) {
-      Homes.Attempt<Boolean> read =
-          link -> {
+    BufferTurn.Unregistered memory = new BufferTurn.Unregistered(fabric, target, length);
+    Homes.Attempt<Boolean> read =
+        link -> {
+          try (BufferTurn turn = memory.awaitTurn()) {
             Batch batch = link.connection().newBatch();
-            batch.read(target, memory.localKey(), address, key, length);
+            batch.read(target, turn.key(), address, key, length);
             link.connection().execute(batch, homes.options().attemptFor(length));
             return true;
-          };
-      if (!homes.tryOnce(host, read)) {
-        throw Thread.interrupted()
-            ? new FsException(Errno.EINTR, "interrupted while node " + host + " is read")
-            : new FsException(
-                Errno.EOPNOTSUPP, "node " + host + " was not read: the transfer has failed");
-      }
-      homes.traffic().oneSided().read(length);
-    } catch (IOException e) {
-      throw new FsException(Errno.EOPNOTSUPP, "node " + host + " was not read: " + e, e);
+          } catch (FsException e) {
+            throw new FsException(Errno.EOPNOTSUPP, "node " + host + " was not read: " + e, e);
+          }
+        };
+    if (!homes.tryOnce(host, read)) {
+      throw Thread.interrupted()
+          ? new FsException(Errno.EINTR, "interrupted while node " + host + " is read")
+          : new FsException(
+              Errno.EOPNOTSUPP, "node " + host + " was not read: the transfer has failed");
     }
+    homes.traffic().oneSided().read(length);
   }
 
   /** What this object has transferred. */
@@ -457,7 +458,7 @@ public final class RemoteRegions implements Regions {
   @Override
   @MustBeClosed
   public TransferBuffer newBuffer(int bytes) {
-    return MappedBuffer.make(fabric, bytes);
+    return MappedBuffer.forTransfers(fabric, bytes);
   }
 
   @Override

@@ -29,6 +29,9 @@ final class StartedWrite {
       int length,
       Local local,
       boolean announced) {
+    if (local.unregistered() != null) {
+      return null; // the caller would keep its turn while it calls other hosts
+    }
     Transfer transfer = transfers.begin(region);
     boolean started = false;
     try {

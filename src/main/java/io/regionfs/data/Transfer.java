@@ -96,6 +96,9 @@ final class Transfer implements AutoCloseable {
   /** Whether the batch reads the slot after its last store. */
   private boolean readsSlot;
 
+  /** Of the buffer that the batch uses; null if that is always registered. */
+  private @Nullable BufferTurn turn;
+
   @MustBeClosed
   private Transfer(Source source, RemoteRegionState region) {
     this.source = source;
@@ -121,6 +124,7 @@ final class Transfer implements AutoCloseable {
   /** Begins a new batch. */
   void clear() {
     batch.clear();
+    endTurn();
     storedTo = 0;
     batchBytes = 0;
     unmarked = null;
@@ -253,6 +257,7 @@ final class Transfer implements AutoCloseable {
 
   @Override
   public void close() {
+    endTurn();
     source.workspaces().giveBack(work);
     if (loan != 0 && region.link().connection().isOpen()) {
       source.caller().tell(region.link(), HomeCall.newBuilder().setReturnLoan(loan).build());
@@ -367,6 +372,7 @@ final class Transfer implements AutoCloseable {
       pace.onFailure(e);
       throw e;
     } finally {
+      endTurn();
       region.link().endTransfer(batchBytes);
     }
     afterBatch();
@@ -495,7 +501,7 @@ final class Transfer implements AutoCloseable {
         long end = nextPiece(position, Math.min(to, entry.end()), to - from);
         batch.read(
             local.address + (position - from),
-            local.key,
+            keyOf(local),
             entry.addressOf(position),
             entry.key(),
             (int) (end - position));
@@ -529,9 +535,9 @@ final class Transfer implements AutoCloseable {
       long part = local.address + (position - from);
       int length = (int) (end - position);
       if (batch.size() == storedTo) {
-        batch.writePart(part, local.key, entry.addressOf(position), entry.key(), length);
+        batch.writePart(part, keyOf(local), entry.addressOf(position), entry.key(), length);
       } else {
-        batch.write(part, local.key, entry.addressOf(position), entry.key(), length);
+        batch.write(part, keyOf(local), entry.addressOf(position), entry.key(), length);
       }
       storedTo = batch.size();
       readsSlot = false;
@@ -560,5 +566,33 @@ final class Transfer implements AutoCloseable {
   }
 
   /** Registered memory of this host. */
-  record Local(long address, int key) {}
+  record Local(long address, int key, BufferTurn.@Nullable Unregistered unregistered) {
+    Local(long address, int key) {
+      this(address, key, null);
+    }
+
+    Local plus(long bytes) {
+      return new Local(address + bytes, key, unregistered);
+    }
+  }
+
+  /** Registers the memory until the batch ends, if it is not always so. */
+  private int keyOf(Local local) throws InterruptedException {
+    BufferTurn.Unregistered buffer = local.unregistered;
+    if (buffer == null) {
+      return local.key;
+    }
+    if (turn == null) {
+      turn = buffer.awaitTurn();
+    }
+    assert turn.isOf(buffer);
+    return turn.key();
+  }
+
+  private void endTurn() {
+    if (turn != null) {
+      turn.close();
+      turn = null;
+    }
+  }
 }

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Memory for bytes on their way: other hosts put into it what this host is to write for them. It
- * does not count against the budget, but is limited to 64 MiB. A host that does not use its memory
+ * does not count against the budget, but is limited to 64 MiB and its share of locked memory. A host that does not use its memory
  * within a minute loses it, or within ten seconds if others need it. That memory is deregistered
  * and not reused, because bytes may still be on their way to it. Safe for use by many threads.
  *
@@ -62,6 +62,9 @@ public final class Staging implements AutoCloseable {
   private final Fabric fabric;
   private final Access access;
 
+  /** A single stage may be larger. */
+  private final long mostBytes;
+
   /** In the order in which they were taken. */
   @GuardedBy("this")
   private final Map<Long, Stage> held = new LinkedHashMap<>();
@@ -85,6 +88,7 @@ public final class Staging implements AutoCloseable {
     this.lastToken = environment.random().nextLong(1, Long.MAX_VALUE / 2);
     this.access = access;
     this.fabric = fabric;
+    this.mostBytes = Math.min(MOST_BYTES, fabric.lockedMemory().stagingBytes());
   }
 
   /**
@@ -122,7 +126,7 @@ public final class Staging implements AutoCloseable {
     if (size == COMMON_BYTES && !idle.isEmpty()) {
       return idle.pop();
     }
-    if (bytes + size > MOST_BYTES) {
+    if (bytes + size > mostBytes && bytes > idle.size() * COMMON_BYTES) {
       throw new FsException(Errno.EAGAIN, "other hosts are using as much as may be staged");
     }
     bytes += size;
@@ -179,7 +183,7 @@ public final class Staging implements AutoCloseable {
   private void dropExpired(long now, long wantedBytes) {
     List<Stage> expired = new ArrayList<>();
     synchronized (this) {
-      long heldNanos = bytes + wantedBytes > MOST_BYTES ? HELD_NANOS : LONG_HELD_NANOS;
+      long heldNanos = bytes + wantedBytes > mostBytes ? HELD_NANOS : LONG_HELD_NANOS;
       held.values()
           .removeIf(
               stage -> {

@@ -24,6 +24,11 @@ public interface Fabric extends AutoCloseable {
   /** What the device can do. This never changes. */
   DeviceLimits limits();
 
+  /** What may be registered. This never changes. */
+  default LockedMemory lockedMemory() {
+    return LockedMemory.UNLIMITED;
+  }
+
   /**
    * Registers memory with the device. Invalid arguments cause an IllegalArgumentException.
    *

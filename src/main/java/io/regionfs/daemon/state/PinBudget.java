@@ -1,5 +1,6 @@
 package io.regionfs.daemon.state;
 
+import io.regionfs.verbs.LockedMemory;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.store.MappingBudget;
 import io.regionfs.verbs.DeviceLimits;
@@ -10,9 +11,8 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How much of the lent memory may be registered with the device at a time. This is half of what the
- * device and the limit of locked memory allow. The other half is for the node's own buffers and
- * connections.
+ * How much of the lent memory may be registered with the device at a time. This is its share of the
+ * {@link LockedMemory}, and half of the device's memory regions.
  *
  * @param registrations the most pieces that may be registered
  */
@@ -45,7 +45,7 @@ record PinBudget(long bytes, int registrations) {
       return new PinBudget(wanted, MappingBudget.OF_PROCESS.softKeys());
     }
     boolean locks = !pinning.pagesOnDemand(device, lock);
-    long lockable = locks ? lock.lockableBytes() / 2 : Long.MAX_VALUE;
+    long lockable = locks ? new LockedMemory(lock.lockableBytes()).exposureBytes() : Long.MAX_VALUE;
     long registrations =
         Math.min(MappingBudget.OF_PROCESS.deviceKeys(), device.registrations() / 2);
     return new PinBudget(

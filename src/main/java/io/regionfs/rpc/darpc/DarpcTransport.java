@@ -1,5 +1,6 @@
 package io.regionfs.rpc.darpc;
 
+import io.regionfs.verbs.LockedMemory;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.ibm.disni.verbs.IbvContext;
@@ -39,6 +40,7 @@ public final class DarpcTransport implements RpcTransport {
   private final @Nullable InetAddress source;
   private final ClusterSecret secret;
   private final boolean readOnly;
+  private final LockedMemory locked;
   private final long tickMillis;
   private final Set<DarpcClient> clients = ConcurrentHashMap.newKeySet();
   private final Set<DarpcServer> servers = ConcurrentHashMap.newKeySet();
@@ -68,6 +70,13 @@ public final class DarpcTransport implements RpcTransport {
    */
   public DarpcTransport(
       DarpcOptions options, @Nullable InetAddress source, ClusterSecret secret, boolean readOnly) {
+    this(options, source, secret, readOnly, LockedMemory.UNLIMITED);
+  }
+
+  /** The same for a device that locks memory. */
+  public DarpcTransport(
+      DarpcOptions options, @Nullable InetAddress source, ClusterSecret secret, boolean readOnly, LockedMemory locked) {
+    this.locked = locked;
     this.readOnly = readOnly;
     this.options = options;
     this.source = source;
@@ -191,7 +200,7 @@ public final class DarpcTransport implements RpcTransport {
     synchronized (lock) {
       PayloadBuffers known = targets.get(device.getCmd_fd());
       if (known == null) {
-        known = PayloadBuffers.ofTargets(device.allocPd());
+        known = PayloadBuffers.ofTargets(device.allocPd(), locked);
         targets.put(device.getCmd_fd(), known);
       }
       return known;
@@ -200,7 +209,7 @@ public final class DarpcTransport implements RpcTransport {
 
   /** From where the servers in this domain send payloads. */
   PayloadBuffers sourcesIn(IbvPd domain) {
-    return sources.computeIfAbsent(domain, PayloadBuffers::ofSources);
+    return sources.computeIfAbsent(domain, any -> PayloadBuffers.ofSources(domain, locked));
   }
 
   private Stream<PayloadBuffers> payloadBuffers() {

@@ -1,5 +1,6 @@
 package io.regionfs.rpc.darpc;
 
+import io.regionfs.verbs.LockedMemory;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.IbvPd;
@@ -31,6 +32,7 @@ final class PayloadBuffers implements AutoCloseable {
 
   private final IbvPd domain;
   private final boolean forTargets;
+  private final long mostBytes;
 
   /** The latest is the first, because its memory is still in the processor's caches. */
   @GuardedBy("this")
@@ -78,19 +80,20 @@ final class PayloadBuffers implements AutoCloseable {
     }
   }
 
-  private PayloadBuffers(IbvPd domain, boolean forTargets) {
+  private PayloadBuffers(IbvPd domain, boolean forTargets, LockedMemory locked) {
+    this.mostBytes = Math.min(MOST_BYTES, locked.payloadBytes() / 2); // targets and sources
     this.domain = domain;
     this.forTargets = forTargets;
   }
 
   /** Memory that every peer of the domain may write. The domain ends with the last buffer. */
-  static PayloadBuffers ofTargets(IbvPd own) {
-    return new PayloadBuffers(own, true);
+  static PayloadBuffers ofTargets(IbvPd own, LockedMemory locked) {
+    return new PayloadBuffers(own, true, locked);
   }
 
   /** Memory that no peer can reach. */
-  static PayloadBuffers ofSources(IbvPd domain) {
-    return new PayloadBuffers(domain, false);
+  static PayloadBuffers ofSources(IbvPd domain, LockedMemory locked) {
+    return new PayloadBuffers(domain, false, locked);
   }
 
   IbvPd domain() {
@@ -121,7 +124,7 @@ final class PayloadBuffers implements AutoCloseable {
 
   private synchronized boolean tryReserve(int capacity) {
     boolean allowed =
-        !closed && bytes + capacity <= MOST_BYTES && System.nanoTime() - refusedAt >= PAUSE_NANOS;
+        !closed && bytes + capacity <= mostBytes && System.nanoTime() - refusedAt >= PAUSE_NANOS;
     bytes += allowed ? capacity : 0;
     return allowed;
   }

@@ -1,5 +1,6 @@
 package io.regionfs.verbs.disni;
 
+import io.regionfs.verbs.LockedMemory;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.ibm.disni.verbs.IbvContext;
 import com.ibm.disni.verbs.IbvQP;
@@ -58,6 +59,7 @@ public final class DisniFabric implements Fabric {
   private final Thread keeper;
   private final @Nullable DeviceEvents events;
   private volatile boolean flushesWrites;
+  private volatile LockedMemory lockedMemory = LockedMemory.UNLIMITED;
 
   @SuppressWarnings("MustBeClosedChecker") // closed in close()
   private DisniFabric(
@@ -141,6 +143,16 @@ public final class DisniFabric implements Fabric {
    */
   void flushWrites() {
     flushesWrites = true;
+  }
+
+  /** To be called before the fabric is used. */
+  void limitTo(LockedMemory share) {
+    lockedMemory = share;
+  }
+
+  @Override
+  public LockedMemory lockedMemory() {
+    return lockedMemory;
   }
 
   boolean flushesWrites() {

@@ -1,5 +1,8 @@
 package io.regionfs.verbs.disni;
 
+import java.io.UncheckedIOException;
+import io.regionfs.verbs.device.MemoryLock;
+import io.regionfs.verbs.LockedMemory;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.verbs.DeviceLimits;
@@ -227,6 +230,30 @@ public record FabricSelection(
     return limits;
   }
 
+  /** The share of each link. The software device locks nothing. */
+  public LockedMemory lockedMemory() {
+    if (limits == null) {
+      return LockedMemory.UNLIMITED;
+    }
+    try {
+      return new LockedMemory(MemoryLock.ofThisProcess().sharedBy(lanes.links()).lockableBytes());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // choose() has read the same files
+    }
+  }
+
+  /**
+   * @throws IOException if a node could not connect to so many hosts; the message has the cure
+   */
+  public void requireLockedMemoryFor(int hosts) throws IOException {
+    MemoryLock lock = MemoryLock.ofThisProcess();
+    if (limits != null && !lockedMemory().sufficesFor(hosts, pinning.pagesOnDemand(limits, lock))) {
+      throw new IOException(
+          "only %s of memory can be locked, which is too little for %d hosts: %s"
+              .formatted(lock.text(), hosts, MemoryLock.cure()));
+    }
+  }
+
   /** Maximum length of a send or receive queue. */
   public int workRequests() {
     return limits == null ? Integer.MAX_VALUE : limits.workRequests();
@@ -254,6 +281,7 @@ public record FabricSelection(
         DisniFabric opened =
             DisniFabric.open(place, description, pinning, HeartbeatTimes.DEFAULT, secret);
         devices.add(opened);
+        opened.limitTo(lockedMemory());
         if (device == Device.VERBS && lanes.lanes() > 1) {
           opened.flushWrites();
         }

@@ -1,5 +1,6 @@
 package io.regionfs.verbs.lanes;
 
+import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.DeviceLimits;
@@ -90,6 +91,12 @@ public final class LanedFabric implements Fabric {
         .map(Fabric::trouble)
         .filter(text -> !text.isEmpty())
         .collect(Collectors.joining("; "));
+  }
+
+  /** The share of one device, because all memory is registered with each. */
+  @Override
+  public LockedMemory lockedMemory() {
+    return device(0).lockedMemory();
   }
 
   @Override

@@ -26,10 +26,10 @@ class PinBudgetTest {
   }
 
   @Test
-  void halfOfWhatMayBeLockedIsLeftToTheNode() {
+  void filesGetOnlyTheirShareOfWhatMayBeLocked() {
     DeviceLimits device = device(1_000_000, false);
     assertThat(PinBudget.of(1024 * MIB, device, Pinning.ON_DEMAND, SMALL).bytes())
-        .isEqualTo(16 * MIB);
+        .isEqualTo(8 * MIB);
     assertThat(PinBudget.of(1024 * MIB, device, Pinning.ON_DEMAND, NONE).bytes())
         .isEqualTo(4096 * MIB);
     assertThat(PinBudget.of(MIB, device, Pinning.ON_DEMAND, NONE).bytes()).isEqualTo(64 * MIB);
@@ -43,7 +43,7 @@ class PinBudgetTest {
     DeviceLimits device = device(1_000_000, true);
     assertThat(PinBudget.of(1024 * MIB, device, Pinning.ON_DEMAND, SMALL).bytes())
         .isEqualTo(4096 * MIB);
-    assertThat(PinBudget.of(1024 * MIB, device, Pinning.ALWAYS, SMALL).bytes()).isEqualTo(16 * MIB);
+    assertThat(PinBudget.of(1024 * MIB, device, Pinning.ALWAYS, SMALL).bytes()).isEqualTo(8 * MIB);
   }
 
   @Test

@@ -1,0 +1,60 @@
+package io.regionfs.data;
+
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.verbs.Access;
+import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.RegisteredMemory;
+import java.io.IOException;
+
+/** Memory that is registered for one batch, within the process's share for such turns. */
+final class BufferTurn implements AutoCloseable {
+  private final Fabric fabric;
+  private final RegisteredMemory memory;
+
+  /** Memory that is not registered between its transfers. */
+  record Unregistered(Fabric fabric, long address, long bytes) {
+    /**
+     * The caller makes no call to another host before it closes the result, because that host may
+     * need a turn of its own to answer.
+     *
+     * @throws FsException ENOMEM if the device refuses
+     */
+    @SuppressWarnings("MustBeClosedChecker") // the turn closes it
+    BufferTurn awaitTurn() throws InterruptedException {
+      fabric.lockedMemory().awaitTurn(bytes);
+      boolean registered = false;
+      try {
+        BufferTurn turn = new BufferTurn(fabric, fabric.register(address, bytes, Access.LOCAL));
+        registered = true;
+        return turn;
+      } catch (IOException e) {
+        throw new FsException(Errno.ENOMEM, String.valueOf(e.getMessage()), e);
+      } finally {
+        if (!registered) {
+          fabric.lockedMemory().endTurn(bytes);
+        }
+      }
+    }
+  }
+
+  private BufferTurn(Fabric fabric, RegisteredMemory memory) {
+    this.fabric = fabric;
+    this.memory = memory;
+  }
+
+  boolean isOf(Unregistered buffer) {
+    return memory.address() == buffer.address();
+  }
+
+  int key() {
+    return memory.localKey();
+  }
+
+  /** To be called once, when the device has ended the batch. */
+  @Override
+  public void close() {
+    memory.close();
+    fabric.lockedMemory().endTurn(memory.length());
+  }
+}
