@@ -11,6 +11,9 @@ import java.util.Optional;
 
 /** Runs all checks of a machine. Those without which nothing can be mounted come first. */
 public final class Doctor {
+  /** The check that matters only if RDMA is used. */
+  public static final String ARP_CHECK = "arp";
+
   private final ExaminedMachine machine;
   private final RdmaChecks rdma;
 

@@ -1,5 +1,7 @@
 package io.regionfs.doctor;
 
+import io.regionfs.model.Sizes;
+import java.net.Inet4Address;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.DeviceFiles;
@@ -28,7 +30,7 @@ import java.util.stream.Stream;
  * @param question asks a device for its limits, if no other check has found a problem
  */
 record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question question) {
-  private static final String SETUP = "scripts/setup, after apt-get install gcc";
+  private static final String SETUP = "install a package for this processor; in a clone: scripts/setup, after apt-get install gcc";
 
   /** Asks a device for its limits. */
   interface Question {
@@ -37,15 +39,22 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
 
   List<Finding> examine() {
     List<RdmaDevice> all;
+    List<String> unsupported;
     try {
       all = devices.all();
+      unsupported = devices.unsupported();
     } catch (IOException e) {
       return List.of(
           Finding.warn("rdma", "unreadable: " + Directories.reason(e), "run this as root"));
     }
     if (all.isEmpty()) {
+      String none =
+          unsupported.isEmpty()
+              ? "no device"
+              : "no device with reliable connections, only %d such as %s"
+                  .formatted(unsupported.size(), unsupported.get(0));
       return List.of(
-          Finding.ok("rdma", "no device: the software device will use TCP, which needs no setup"),
+          Finding.ok("rdma", none + ": the software device will use TCP, which needs no setup"),
           memoryLock(false));
     }
     List<Finding> findings = new ArrayList<>();
@@ -54,7 +63,8 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
     findings.add(libdisni());
     findings.add(memoryLock(true));
     boolean usable = findings.stream().allMatch(f -> f.verdict() == Finding.Verdict.OK);
-    all.forEach(device -> findings.add(device(device, usable)));
+    all.forEach(device -> findings.add(device(device, usable, all)));
+    arpReplies(all).ifPresent(findings::add);
     return findings;
   }
 
@@ -123,13 +133,67 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
     }
   }
 
-  private Finding device(RdmaDevice device, boolean usable) {
+  /**
+   * Linux answers ARP requests for any of its addresses on any interface, so a peer may send to the
+   * wrong card. Source: librdmacm.md of rdma-core, "Using multiple interfaces".
+   */
+  private Optional<Finding> arpReplies(List<RdmaDevice> all) {
+    List<String> interfaces =
+        all.stream()
+            .filter(RdmaDevice::isActive)
+            .flatMap(device -> device.interfaces().stream())
+            .distinct()
+            .filter(
+                name ->
+                    devices.addresses().getOrDefault(name, List.of()).stream()
+                        .anyMatch(Inet4Address.class::isInstance))
+            .toList();
+    if (interfaces.size() < 2) {
+      return Optional.empty();
+    }
+    boolean strict =
+        interfaces.stream()
+            .map(name -> Math.max(arpIgnore("all"), arpIgnore(name)))
+            .allMatch(mode -> mode == 1 || mode == 2);
+    return Optional.of(
+        strict
+            ? Finding.ok(Doctor.ARP_CHECK, "each RDMA interface answers only for its own address")
+            : Finding.warn(
+                Doctor.ARP_CHECK,
+                "%d RDMA interfaces answer for each other's addresses, so peers may reach the wrong card"
+                    .formatted(interfaces.size()),
+                "as root: sysctl -w net.ipv4.conf.all.arp_ignore=2"));
+  }
+
+  private int arpIgnore(String networkInterface) {
+    try {
+      Path file = machine.path("proc/sys/net/ipv4/conf/" + networkInterface + "/arp_ignore");
+      return Integer.parseInt(Files.readString(file).strip());
+    } catch (IOException | NumberFormatException e) {
+      return 0; // the kernel's default
+    }
+  }
+
+  /** A host uses one card, so the others need neither a cable nor an address. */
+  private boolean isSpare(RdmaDevice device, List<RdmaDevice> all) {
+    return !isConfigured(device)
+        && all.stream().anyMatch(one -> isConfigured(one) && one.megabits() >= device.megabits());
+  }
+
+  private boolean isConfigured(RdmaDevice device) {
+    return device.isActive() && !devices.addressesOf(device, 0).isEmpty();
+  }
+
+  private Finding device(RdmaDevice device, boolean usable, List<RdmaDevice> all) {
     String check = "rdma " + device.name();
     String found =
         device.ports().stream().map(port -> text(device, port)).collect(Collectors.joining("; "));
     List<InetAddress> addresses = devices.addressesOf(device, 0);
     String interfaces = String.join(" ", device.interfaces());
-    if (device.ports().stream().noneMatch(RdmaPort::isActive)) {
+    if (isSpare(device, all)) {
+      return Finding.ok(check, found + "; not needed");
+    }
+    if (!device.isActive()) {
       return Finding.warn(
           check,
           found,
@@ -168,7 +232,8 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
         + port.state()
         + (port.interfaces().isEmpty() ? "" : ", " + String.join(" ", port.interfaces()))
         + ", "
-        + (addresses.isEmpty() ? "no address" : addresses);
+        + (addresses.isEmpty() ? "no address" : addresses)
+        + (port.isActive() && port.megabits() > 0 ? ", " + Sizes.linkSpeed(port.megabits()) : "");
   }
 
   private static String text(DeviceLimits limits) {

@@ -18,4 +18,12 @@ public final class Sizes {
     String number = String.format(Locale.ROOT, value < 100 ? "%.1f" : "%.0f", value);
     return number + " " + UNITS.charAt(power - 1) + "iB";
   }
+
+  /** As data sheets give it: 400 Gbit/s, 2.5 Gbit/s, 100 Mbit/s. */
+  public static String linkSpeed(int megabits) {
+    int tenths = megabits % 1000 / 100;
+    return megabits < 1000
+        ? megabits + " Mbit/s"
+        : megabits / 1000 + (tenths == 0 ? "" : "." + tenths) + " Gbit/s";
+  }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.temporary;
 
+import io.regionfs.temporary.agent.RdmaOptions;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.temporary.agent.ClusterPlan;
@@ -30,6 +31,7 @@ public record ClusterRequest(
     if (mounts.memory != null) {
       UserInput.memory(mounts.memory, () -> 1L << 40);
     }
+    var unused = RdmaOptions.of(mounts.options).request(links.fabric);
     if (replicas != null && replicas != 1 && replicas != REPLICAS) {
       throw new IllegalArgumentException("--meta-replicas takes 1 or 3");
     }

@@ -80,7 +80,7 @@ final class LocalMount {
 
     List<String> mountOptions =
         MountWords.split(plan.members().get(0).settings().options()).stream()
-            .filter(word -> !word.matches(OF_LENDERS))
+            .filter(word -> !word.replace('_', '-').matches(OF_LENDERS))
             .toList();
     List<ClusterPlan.Member> hosts = new ArrayList<>(plan.members());
     hosts.add(

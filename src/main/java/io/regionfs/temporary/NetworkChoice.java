@@ -1,5 +1,6 @@
 package io.regionfs.temporary;
 
+import io.regionfs.model.Sizes;
 import io.regionfs.temporary.agent.HostAddress;
 import io.regionfs.verbs.disni.FabricRequest.Wish;
 import java.io.IOException;
@@ -24,14 +25,18 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
   private static final Comparator<HostAddress> BEST_FIRST =
       Comparator.comparing((HostAddress one) -> !one.primary())
           .thenComparing(one -> one.ip().contains(":"))
-          .thenComparingInt(one -> -one.megabits());
+          .thenComparingInt(one -> -one.megabits())
+          .thenComparing(HostAddress::interfaceName); // so all hosts take the same rail
   private static final Comparator<HostAddress> FASTEST_FIRST =
       Comparator.comparingInt((HostAddress one) -> -one.megabits()).thenComparing(BEST_FIRST);
 
+  /** TCP costs copies and processor time at both ends, so it must be faster by more than this. */
+  private static final int RDMA_WEIGHT = 2;
+
   /**
-   * The choices to try, best first: RDMA before TCP; for each, the networks that all hosts are in
-   * and, for hosts with routers between them, each host's fastest address, fastest first; and then
-   * each host's primary address.
+   * The choices to try, fastest first: the networks that all hosts are in; for hosts with routers
+   * between them, each host's fastest address; and each host's primary address. A host alone takes
+   * RDMA first, because the speed of its links does not matter.
    */
   static List<NetworkChoice> candidates(Map<String, List<HostAddress>> hosts, Wish wish) {
     Map<String, Long> owners =
@@ -46,6 +51,9 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
     }
     if (wish != Wish.VERBS) {
       all.addAll(candidates(hosts, unique, false));
+    }
+    if (hosts.size() > 1) {
+      all.sort(Comparator.comparingLong(choice -> -choice.worth()));
     }
     return all.stream().distinct().toList();
   }
@@ -66,8 +74,6 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
       of(hosts, usable, FASTEST_FIRST, rdma)
           .filter(routed -> routed.megabits() > known)
           .ifPresent(all::add);
-      of(hosts, usable, BEST_FIRST, rdma).ifPresent(all::add);
-      all.sort(Comparator.comparingInt(choice -> -choice.megabits()));
     }
     of(hosts, usable, BEST_FIRST, rdma).ifPresent(all::add);
     return all;
@@ -87,7 +93,17 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
         : Optional.empty();
   }
 
-  private int megabits() {
+  private long worth() {
+    return rdma ? worthOfRdma(megabits()) : megabits();
+  }
+
+  /** The speed of TCP that is as good. An RDMA card of unknown speed is taken for fast. */
+  static long worthOfRdma(int megabits) {
+    return megabits == 0 ? Long.MAX_VALUE : (long) RDMA_WEIGHT * megabits;
+  }
+
+  /** Of the slowest host; 0: unknown. */
+  int megabits() {
     return addresses.values().stream().mapToInt(HostAddress::megabits).min().orElse(0);
   }
 
@@ -95,18 +111,17 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
     return Objects.requireNonNull(addresses.get(host)).ip();
   }
 
-  /** Tells the user why this choice, the first that works, is taken. */
-  String reason() {
-    return "using %s%s: the fastest network on which %s"
+  /** For display: 10.1.0.0/16 (mlx5_0, 400 Gbit/s). */
+  String text() {
+    return "%s (%s%s)"
         .formatted(
-            networks(),
-            megabits() == 0 ? "" : " (" + megabits() + " Mbit/s)",
-            rdma ? "RDMA reads succeed" : "all hosts connect by TCP");
+            some(HostAddress::network),
+            some(rdma ? HostAddress::device : HostAddress::interfaceName),
+            megabits() == 0 ? "" : ", " + Sizes.linkSpeed(megabits()));
   }
 
-  /** For display. */
-  String networks() {
-    return Reporter.some(addresses.values().stream().map(HostAddress::network).distinct().toList());
+  private String some(Function<HostAddress, String> part) {
+    return Reporter.some(addresses.values().stream().map(part).distinct().toList());
   }
 
   /**

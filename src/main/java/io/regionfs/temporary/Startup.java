@@ -7,7 +7,6 @@ import io.regionfs.doctor.Finding;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
-import io.regionfs.monitor.activity.NodeActivity;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.agent.Slurm;
@@ -167,7 +166,7 @@ public final class Startup {
       if (!emptied.isEmpty()) {
         forget(agents, emptied.get(0), emptied);
       }
-      exchangeFiles(agents, hosts, added);
+      new FileExchange(hosts, added).run(agents);
       if (!outlives || !job.id().isEmpty()) {
         StepNamespaces.checkMount(mountPoint, hosts, !job.id().isEmpty());
       }
@@ -184,7 +183,7 @@ public final class Startup {
     if (stageIn.isPresent()) {
       stageIn.get().copyIn(plan, outlives || options.stages().out().isPresent());
     }
-    return new Cluster(whole, hosts, started, lentBytes, network.choice().networks());
+    return new Cluster(whole, hosts, started, lentBytes, network.choice().text());
   }
 
   private void reportUnapplied(
@@ -343,32 +342,6 @@ public final class Startup {
     }
     return plan.with(members)
         .withStageOut(options.stages().out().map(Path::toString), options.stages().outFrom());
-  }
-
-  /** Only new hosts write: the others may be full, which is a reason to add hosts. */
-  private static void exchangeFiles(Agents agents, List<String> hosts, List<String> writers)
-      throws InterruptedException {
-    String step = "exchanging test files";
-    Map<String, AgentCall.Names> own = new LinkedHashMap<>();
-    writers.forEach(
-        host ->
-            own.put(
-                host, new AgentCall.Names(List.of(NodeActivity.PROBE_PREFIX + UUID.randomUUID()))));
-    AgentCall.Names all =
-        new AgentCall.Names(own.values().stream().flatMap(one -> one.names().stream()).toList());
-    AgentCall.Names none = new AgentCall.Names(List.of());
-    try {
-      agents.all(step, writers, AgentCall.WRITE_PROBES, host -> own.getOrDefault(host, none));
-      agents.all(step, hosts, AgentCall.READ_PROBES, host -> all);
-    } finally {
-      agents
-          .reporter()
-          .say(
-              agents
-                  .each(
-                      step, writers, AgentCall.REMOVE_PROBES, host -> own.getOrDefault(host, none))
-                  .failures());
-    }
   }
 
   /** Replaces the metadata replicas that a kept cluster has lost, or has lacked the hosts for. */

@@ -122,4 +122,21 @@ class RdmaChecksTest {
               assertThat(f.advice()).isEqualTo("buy another");
             });
   }
+
+  @Test
+  void severalInterfacesNeedArpIgnore() throws IOException {
+    host.device("mlx5_0", "rxe", "4: ACTIVE", "eth0").device("mlx5_1", "rxe", "4: ACTIVE", "eth1");
+    assertThat(examine()).allSatisfy(f -> assertThat(f.verdict()).isEqualTo(Verdict.OK));
+    host.address("eth1", "10.0.0.2").file("proc/sys/net/ipv4/conf/eth0/arp_ignore", "1");
+    assertWarned("arp", "2 RDMA interfaces", "net.ipv4.conf.all.arp_ignore=2");
+    host.file("proc/sys/net/ipv4/conf/all/arp_ignore", "2");
+    assertThat(finding("arp").verdict()).isEqualTo(Verdict.OK);
+  }
+
+  @Test
+  void efaGetsNoAdvice() throws IOException {
+    host.device("efa_0", "ib", "4: ACTIVE").file("sys/class/infiniband/efa_0/node_type", "7: unspecified");
+    assertThat(examine()).allSatisfy(f -> assertThat(f.advice()).isEmpty());
+    assertThat(finding("rdma").found()).contains("efa_0", "reliable connections");
+  }
 }

@@ -2,6 +2,12 @@ package io.regionfs.temporary;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.temporary.agent.HostCards.Unusable;
+import io.regionfs.temporary.agent.AgentCall.Examined;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import java.util.stream.IntStream;
+import java.util.function.IntFunction;
 import io.regionfs.temporary.agent.HostAddress;
 import io.regionfs.verbs.disni.FabricRequest.Wish;
 import java.util.List;
@@ -11,15 +17,15 @@ import org.junit.jupiter.api.Test;
 
 class NetworkChoiceTest {
   private static final HostAddress DOCKER =
-      new HostAddress("172.17.0.1", "172.17.0.0/16", "docker0", false, 400_000, false);
+      new HostAddress("172.17.0.1", "172.17.0.0/16", "docker0", "", 400_000, false);
 
   private static HostAddress ethernet(int network, int host) {
     return new HostAddress(
-        "10.0." + network + "." + host, "10.0." + network + ".0/24", "eth0", false, 1000, true);
+        "10.0." + network + "." + host, "10.0." + network + ".0/24", "eth0", "", 1000, true);
   }
 
   private static HostAddress infiniband(int host, boolean usable) {
-    return new HostAddress("10.1.0." + host, "10.1.0.0/16", "ib0", usable, 100_000, false);
+    return new HostAddress("10.1.0." + host, "10.1.0.0/16", "ib0", usable ? "mlx5_0" : "", 100_000, false);
   }
 
   private static List<String> choices(Wish wish, List<HostAddress> a, List<HostAddress> b) {
@@ -29,7 +35,7 @@ class NetworkChoiceTest {
   }
 
   @Test
-  void rdmaComesFirstAndThenTheFastestNetwork() {
+  void rdmaComesBeforeTcpOnTheSameNetwork() {
     List<HostAddress> a = List.of(DOCKER, ethernet(0, 1), infiniband(1, true));
     List<HostAddress> b = List.of(DOCKER, ethernet(0, 2), infiniband(2, true));
     assertThat(choices(Wish.AUTO, a, b)).containsExactly("10.1.0.2 RDMA", "10.1.0.2", "10.0.0.2");
@@ -63,9 +69,54 @@ class NetworkChoiceTest {
 
   @Test
   void aFastRoutedNetworkComesBeforeASharedManagementNetwork() {
-    HostAddress a = new HostAddress("10.2.1.1", "10.2.1.0/31", "eth1", false, 400_000, false);
-    HostAddress b = new HostAddress("10.2.2.1", "10.2.2.0/31", "eth1", false, 400_000, false);
+    HostAddress a = new HostAddress("10.2.1.1", "10.2.1.0/31", "eth1", "", 400_000, false);
+    HostAddress b = new HostAddress("10.2.2.1", "10.2.2.0/31", "eth1", "", 400_000, false);
     assertThat(choices(Wish.AUTO, List.of(ethernet(0, 1), a), List.of(ethernet(0, 2), b)))
         .containsExactly("10.2.2.1", "10.0.0.2");
+  }
+
+  private static HostAddress card(String name, String device, int gigabits, int net, int host) {
+    return new HostAddress(
+        "10.%d.0.%d".formatted(net, host), "10.%d.0.0/16".formatted(net), name, device, 1000 * gigabits, false);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"25, 10.4.0.2", "100, 10.3.0.2 RDMA", "0, 10.3.0.2 RDMA"})
+  void aSlowRdmaCardLosesToAFastNetworkWithoutRdma(int gigabits, String first) {
+    IntFunction<List<HostAddress>> host =
+        i -> List.of(card("eth0", "mlx5_0", gigabits, 3, i), card("hsn0", "", 200, 4, i));
+    assertThat(choices(Wish.AUTO, host.apply(1), host.apply(2))).startsWith(first).hasSize(3);
+    assertThat(choices(Wish.VERBS, host.apply(1), host.apply(2))).containsExactly("10.3.0.2 RDMA");
+  }
+
+  @Test
+  void allHostsTakeTheSameRailOfOneSubnet() {
+    List<HostAddress> a = List.of(card("ib1", "mlx5_1", 400, 1, 11), card("ib0", "mlx5_0", 400, 1, 10));
+    List<HostAddress> b = List.of(card("ib0", "mlx5_0", 400, 1, 20), card("ib1", "mlx5_1", 400, 1, 21));
+    assertThat(NetworkChoice.candidates(Map.of("a", a, "b", b), Wish.AUTO).get(0).text())
+        .isEqualTo("10.1.0.0/16 (mlx5_0, 400 Gbit/s)");
+  }
+
+  private static String unused(List<HostAddress> a, List<HostAddress> b, Unusable... cards) {
+    Map<String, Examined> hosts = new TreeMap<>();
+    hosts.put("a", new Examined(a, List.of(cards), List.of(), List.of()));
+    hosts.put("b", new Examined(b, List.of(cards), List.of(), List.of()));
+    NetworkChoice best = NetworkChoice.candidates(Map.of("a", a, "b", b), Wish.AUTO).get(0);
+    return UnusedCards.line(hosts, best, List.of()).orElse("");
+  }
+
+  @Test
+  void onlyBetterCardsAreNamedAsUnused() {
+    List<HostAddress> a = List.of(ethernet(0, 1), infiniband(1, true));
+    List<HostAddress> b = List.of(ethernet(0, 2), infiniband(2, true));
+    assertThat(unused(a, b, new Unusable("mlx5_1", 100_000, "no address"))).isEmpty();
+    Unusable[] fast =
+        IntStream.range(1, 9)
+            .mapToObj(i -> new Unusable("mlx5_" + i, 400_000, "no address"))
+            .toArray(Unusable[]::new);
+    assertThat(unused(a, b, fast))
+        .isEqualTo("not using mlx5_1, mlx5_2, mlx5_3 and 5 more (400 Gbit/s): no address");
+    assertThat(unused(a, List.of(ethernet(0, 2))))
+        .isEqualTo("not using mlx5_0 (100 Gbit/s) of a: not all hosts can use such a card");
   }
 }

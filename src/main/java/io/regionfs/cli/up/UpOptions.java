@@ -57,7 +57,7 @@ final class UpOptions {
   @Option(
       names = "--fabric",
       paramLabel = "auto|soft|verbs",
-      description = "RDMA (verbs), TCP (soft), or RDMA if all hosts have it (auto, the default).")
+      description = "RDMA (verbs), TCP (soft), or the faster that works (auto, the default).")
   private FabricRequest.Wish fabric = FabricRequest.Wish.AUTO;
 
   @Option(

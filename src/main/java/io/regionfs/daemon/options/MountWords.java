@@ -1,5 +1,6 @@
 package io.regionfs.daemon.options;
 
+import java.util.Optional;
 import io.regionfs.model.UserInput;
 import java.util.ArrayList;
 import java.util.List;
@@ -88,6 +89,14 @@ public final class MountWords {
       COMMA.splitAsStream(list).map(UserInput::strip).filter(s -> !s.isEmpty()).forEach(words::add);
     }
     return words;
+  }
+
+  /** The last value of an option in several lists. Its name may have underscores for hyphens. */
+  public static Optional<String> valueOf(String name, List<String> lists) {
+    return split(lists).stream()
+        .filter(word -> word.replace('_', '-').startsWith(name + "="))
+        .map(word -> UserInput.strip(value(word)))
+        .reduce((earlier, later) -> later);
   }
 
   /** The value of a word, without quotes. */

@@ -264,24 +264,30 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * A host that can mount.
    *
    * @param warnings of {@code doctor}, with their cures
+   * @param rdmaWarnings those that matter only if RDMA is used
    */
-  public record Examined(List<HostAddress> addresses, List<String> warnings) {}
+  public record Examined(
+      List<HostAddress> addresses,
+      List<HostCards.Unusable> unusable,
+      List<String> warnings,
+      List<String> rdmaWarnings) {}
 
   /**
    * Asks for ports.
    *
    * @param token what the agent answers there
-   * @param rdma whether it lends the token for RDMA reads too
+   * @param rdma how it opens its RDMA device for an {@link RdmaProbe}; null: not at all
+   * @param hosts for how many hosts its locked memory has to suffice
    */
-  public record Listen(String ip, String token, boolean rdma) {}
+  public record Listen(String ip, String token, @Nullable RdmaOptions rdma, int hosts) {}
 
   /** The first ports of two free pairs. */
   public record Ports(int node, int replica, @Nullable LentToken token) {}
 
-  /** Where an RDMA read finds the token. */
-  public record LentToken(int port, long address, int key) {}
+  /** Where an {@link RdmaProbe} has its memory, and where it answers calls. */
+  public record LentToken(int port, int callPort, long address, int key, boolean atomics) {}
 
-  /** Asks to connect to other agents. */
+  /** Asks to connect to agents. No agent has the same place in the lists of two others. */
   public record Reach(String token, List<Peer> peers) {}
 
   /** An agent that listens. */

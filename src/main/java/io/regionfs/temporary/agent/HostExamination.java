@@ -1,5 +1,7 @@
 package io.regionfs.temporary.agent;
 
+import io.regionfs.verbs.disni.FabricSelection;
+import io.regionfs.verbs.device.RdmaDevices;
 import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.doctor.Doctor;
@@ -32,15 +34,20 @@ final class HostExamination {
       work.reserveSpare();
       prepare(mountPoint, work);
     }
+    HostCards cards = new HostCards(RdmaDevices.ofThisHost(), FabricSelection::examine);
+    List<HostAddress> addresses = cards.addresses();
     return new AgentCall.Examined(
-        HostAddress.ofThisHost(),
-        findings.stream().filter(HostExamination::matters).map(HostExamination::text).toList());
+        addresses,
+        cards.unusable(),
+        warnings(findings, "logout|(file|time) limit"), // files may be lost
+        warnings(findings, Doctor.ARP_CHECK));
   }
 
-  /** A warning matters if files may be lost, or if an RDMA device stays unused. */
-  private static boolean matters(Finding finding) {
-    return finding.verdict() == Finding.Verdict.WARN
-        && finding.check().matches("logout|(file|time) limit|rdma.*|libdisni|memlock");
+  private static List<String> warnings(List<Finding> findings, String checks) {
+    return findings.stream()
+        .filter(one -> one.verdict() == Finding.Verdict.WARN && one.check().matches(checks))
+        .map(HostExamination::text)
+        .toList();
   }
 
   private static String text(Finding finding) {

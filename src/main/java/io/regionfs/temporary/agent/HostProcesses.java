@@ -233,6 +233,8 @@ final class HostProcesses {
     if (!plan.provisional()) {
       words.add("--join"); // so it can never found another cluster
     }
+    Optional.ofNullable(RdmaOptions.of(plan).trafficClass())
+        .ifPresent(trafficClass -> words.add("--traffic-class=" + trafficClass));
     words.addAll(commonOptions(plan, own.listen(), work.replica()));
     return words;
   }

@@ -6,7 +6,6 @@ import io.regionfs.client.PortClaim;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricSelection;
-import io.regionfs.verbs.disni.Pinning;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -31,7 +30,7 @@ final class PortProbe {
   private final List<ServerSocket> sockets = new ArrayList<>();
   private final List<PortClaim> claims = new ArrayList<>();
   private final List<Thread> threads = new ArrayList<>();
-  private volatile @Nullable ReadProbe reads;
+  private volatile @Nullable RdmaProbe rdma;
 
   /** Gives up the ports of an earlier call. */
   synchronized AgentCall.Ports listen(AgentCall.Listen request)
@@ -46,8 +45,17 @@ final class PortProbe {
       sockets.add(socket);
       threads.add(DaemonThreads.start(() -> answer(socket, request.token()), "port-probe"));
     }
-    return new AgentCall.Ports(
-        node, replica, request.rdma() ? lend(address, replica + 1, request) : null);
+    RdmaOptions options = request.rdma();
+    if (options == null) {
+      return new AgentCall.Ports(node, replica, null);
+    }
+    FabricSelection device =
+        FabricSelection.choose(
+            options.request(FabricRequest.Wish.VERBS), address, SoftDeviceOptions.defaults());
+    device.requireLockedMemoryFor(request.hosts());
+    RdmaProbe probe = new RdmaProbe(device, replica + 1, node + 1, request.token());
+    rdma = probe;
+    return new AgentCall.Ports(node, replica, probe.lent());
   }
 
   private int claim(InetAddress address, int first) {
@@ -75,16 +83,6 @@ final class PortProbe {
     return ClusterPlan.socket(member.ip(), port == member.port() ? claim(address, port + 2) : port);
   }
 
-  private AgentCall.LentToken lend(InetAddress address, int port, AgentCall.Listen request)
-      throws IOException {
-    FabricRequest verbs = new FabricRequest(FabricRequest.Wish.VERBS, null, Pinning.ALWAYS);
-    ReadProbe made =
-        new ReadProbe(
-            FabricSelection.choose(verbs, address, SoftDeviceOptions.defaults()), port, request);
-    reads = made;
-    return made.lent();
-  }
-
   private static void answer(ServerSocket socket, String token) {
     while (true) {
       try (Socket peer = socket.accept()) {
@@ -102,9 +100,9 @@ final class PortProbe {
    */
   void reach(AgentCall.Reach request) throws InterruptedException {
     connect(request);
-    ReadProbe probe = reads;
+    RdmaProbe probe = rdma;
     if (probe != null) {
-      probe.read(request.peers());
+      probe.reach(request.peers());
     }
   }
 
@@ -132,8 +130,8 @@ final class PortProbe {
 
   /** A port is free only when the thread that accepts at it has noticed. */
   synchronized void release() throws IOException, InterruptedException {
-    ReadProbe probe = reads;
-    reads = null;
+    RdmaProbe probe = rdma;
+    rdma = null;
     if (probe != null) {
       probe.close();
     }

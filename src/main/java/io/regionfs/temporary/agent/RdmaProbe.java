@@ -1,9 +1,21 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.Lifetimes;
+import io.regionfs.client.RpcTransports;
+import io.regionfs.posix.KernelPage;
+import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.proto.Ping;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcException;
+import io.regionfs.rpc.RpcServer;
+import io.regionfs.rpc.RpcTransport;
 import io.regionfs.verbs.Access;
+import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.Fabric;
@@ -14,55 +26,84 @@ import io.regionfs.verbs.TransferException.Reason;
 import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 
 /**
- * Lends a token at an address, and reads those of other agents one-sided. TCP can work where RDMA
- * does not: a firewall drops RoCE's UDP port, or the hosts have different transports.
+ * Tries all that a node needs of an RDMA device: it registers shared memory, listens, reads,
+ * writes, uses atomics and makes a call. TCP can work where RDMA does not: a firewall drops RoCE's
+ * UDP port, or the hosts have different transports.
+ *
+ * <pre>
+ * 0            the token
+ * WORDS        a word for each agent that tries this one, by this agent's place in its list
+ * up to BYTES  zeros. A read has many packets of the full size, which a wrong MTU drops
+ * </pre>
  */
-final class ReadProbe implements AutoCloseable {
+final class RdmaProbe implements AutoCloseable {
   private static final Duration DEADLINE = Duration.ofSeconds(5);
-
-  /**
-   * A host reads from so many of those that follow it, so the time does not grow with a cluster.
-   */
-  private static final int NEIGHBOURS = 3;
+  private static final int BYTES = Math.max(64 << 10, KernelPage.BYTES);
+  private static final int WORDS = 256;
+  private static final long WRITTEN = 0x0102030405060708L;
+  private static final long SWAPPED = 0x1112131415161718L;
+  private static final Request PING =
+      Request.newBuilder().setPing(Ping.getDefaultInstance()).build();
 
   private final Lifetimes lifetimes = new Lifetimes();
-  private final String ip;
-  private final ByteBuffer token;
-  private final ByteBuffer fetched;
+  private final byte[] token;
   private final Fabric fabric;
-  private final RegisteredMemory target;
+  private final RpcTransport calls;
+  private final RegisteredMemory local;
   private final AgentCall.LentToken lent;
 
+  /**
+   * @param port for one-sided access; 0 takes a free one, as for {@code callPort}
+   */
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
-  ReadProbe(FabricSelection device, int port, AgentCall.Listen request) throws IOException {
-    byte[] bytes = request.token().getBytes(StandardCharsets.UTF_8);
-    ip = request.ip();
-    token = ByteBuffer.allocateDirect(bytes.length).put(0, bytes);
-    fetched = ByteBuffer.allocateDirect(bytes.length);
+  RdmaProbe(FabricSelection device, int port, int callPort, String token) throws IOException {
+    this.token = token.getBytes(StandardCharsets.UTF_8);
     try {
+      long own = map();
+      long shared = map();
+      Memory.put(shared, this.token, 0, this.token.length);
       fabric = lifetimes.add("fabric", device.open());
-      target =
-          lifetimes.add(
-              "target", fabric.register(Memory.addressOf(fetched), bytes.length, Access.LOCAL));
-      RegisteredMemory source =
-          lifetimes.add(
-              "token", fabric.register(Memory.addressOf(token), bytes.length, Access.REMOTE_READ));
+      local = lifetimes.add("buffer", fabric.register(own, BYTES, Access.LOCAL));
+      RegisteredMemory memory =
+          lifetimes.add("token", fabric.registerFile(shared, BYTES, Access.REMOTE_WRITE));
       FabricListener listener =
           lifetimes.add("listener", fabric.listen(new InetSocketAddress(device.address(), port)));
+      calls = lifetimes.add("calls", RpcTransports.over(device, ClusterSecret.none()));
+      RpcServer server =
+          calls.serve(
+              new InetSocketAddress(device.address(), callPort),
+              (request, responder) -> responder.reply(Reply.getDefaultInstance()));
       lent =
           new AgentCall.LentToken(
-              listener.address().getPort(), source.remoteAddress(), source.remoteKey());
+              listener.address().getPort(),
+              server.address().getPort(),
+              memory.remoteAddress(),
+              memory.remoteKey(),
+              fabric.limits().atomics() != Atomics.NONE);
     } catch (IOException e) {
       lifetimes.close();
       throw e;
     }
+  }
+
+  /** The kernel keeps such memory in a tmpfs, as it does a node's. */
+  private long map() throws IOException {
+    int flags = LibC.MAP_SHARED | LibC.MAP_ANONYMOUS;
+    long address = LibC.INSTANCE.mmap(0, BYTES, LibC.PROT_READ | LibC.PROT_WRITE, flags, -1, 0);
+    if (address == -1) {
+      throw new IOException("cannot map memory for the probe (errno " + LibC.errno() + ")");
+    }
+    AutoCloseable mapping = () -> LibC.INSTANCE.munmap(address, BYTES);
+    var unused = lifetimes.add("mapping", mapping);
+    Memory.fill(address, BYTES, (byte) 0);
+    return address;
   }
 
   AgentCall.LentToken lent() {
@@ -70,34 +111,75 @@ final class ReadProbe implements AutoCloseable {
   }
 
   /**
-   * @throws CommandException naming the first peer whose token does not arrive
+   * @throws CommandException naming the first peer and operation that fail
    */
-  void read(List<AgentCall.Peer> peers) throws InterruptedException {
-    int self = peers.stream().map(AgentCall.Peer::ip).toList().indexOf(ip);
-    for (int step = 1; step <= NEIGHBOURS && step < peers.size(); step++) {
-      AgentCall.Peer peer = peers.get((self + step) % peers.size());
-      try {
-        read(peer.ip(), Objects.requireNonNull(peer.token()));
-      } catch (TransferException e) {
-        throw new CommandException(
-            "reaches %s at %s by TCP, but an RDMA read fails (%s): test with rping, and open UDP port 4791 for RoCE"
-                .formatted(peer.host(), peer.ip(), e.getMessage()),
-            e);
-      }
+  void reach(List<AgentCall.Peer> peers) throws InterruptedException {
+    for (int place = 0; place < peers.size(); place++) {
+      reach(peers.get(place), WORDS + place * Long.BYTES);
     }
   }
 
-  private void read(String peer, AgentCall.LentToken there)
-      throws TransferException, InterruptedException {
-    Memory.fill(target.address(), target.length(), (byte) 0);
+  private void reach(AgentCall.Peer peer, int word) throws InterruptedException {
+    AgentCall.LentToken there = Objects.requireNonNull(peer.token());
+    String step = "connection";
     try (Connection connection =
-        fabric.connect(new InetSocketAddress(peer, there.port()), DEADLINE)) {
-      Batch batch = connection.newBatch();
-      batch.read(
-          target.address(), target.localKey(), there.address(), there.key(), fetched.capacity());
-      connection.execute(batch, DEADLINE);
+            fabric.connect(new InetSocketAddress(peer.ip(), there.port()), DEADLINE);
+        RpcClient client = calls.client(new InetSocketAddress(peer.ip(), there.callPort()))) {
+      step = "read";
+      read(connection, there);
+      step = "write";
+      write(connection, there.address() + word, there.key());
+      if (lent.atomics() && there.atomics()) {
+        step = "atomic operation";
+        swapAndAdd(connection, there.address() + word, there.key());
+      }
+      step = "send";
+      var unused = client.call(PING, DEADLINE);
+    } catch (TransferException | RpcException e) {
+      throw new CommandException(
+          "reaches %s at %s by TCP, but an RDMA %s fails (%s): test with rping; RoCE needs UDP port 4791 and the same MTU everywhere"
+              .formatted(peer.host(), peer.ip(), step, e.getMessage()),
+          e);
     }
-    if (!fetched.equals(token)) {
+  }
+
+  private void read(Connection connection, AgentCall.LentToken there)
+      throws TransferException, InterruptedException {
+    Memory.fill(local.address(), BYTES, (byte) 0);
+    Batch batch = connection.newBatch();
+    batch.read(local.address(), local.localKey(), there.address(), there.key(), BYTES);
+    connection.execute(batch, DEADLINE);
+    byte[] fetched = new byte[token.length];
+    Memory.get(local.address(), fetched, 0, fetched.length);
+    require(Arrays.equals(fetched, token));
+  }
+
+  private void write(Connection connection, long word, int key)
+      throws TransferException, InterruptedException {
+    Memory.putLong(cell(0), WRITTEN);
+    Batch batch = connection.newBatch();
+    batch.write(cell(0), local.localKey(), word, key, Long.BYTES);
+    batch.read(cell(1), local.localKey(), word, key, Long.BYTES);
+    connection.execute(batch, DEADLINE);
+    require(Memory.getLong(cell(1)) == WRITTEN);
+  }
+
+  /** Some cards return the old value in the other byte order. */
+  private void swapAndAdd(Connection connection, long word, int key)
+      throws TransferException, InterruptedException {
+    Batch batch = connection.newBatch();
+    batch.compareAndSwap(cell(2), local.localKey(), word, key, WRITTEN, SWAPPED);
+    batch.fetchAndAdd(cell(3), local.localKey(), word, key, 1);
+    connection.execute(batch, DEADLINE);
+    require(Memory.getLong(cell(2)) == WRITTEN && Memory.getLong(cell(3)) == SWAPPED);
+  }
+
+  private long cell(int number) {
+    return local.address() + (long) number * Long.BYTES;
+  }
+
+  private static void require(boolean areRight) throws TransferException {
+    if (!areRight) {
       throw new TransferException(Reason.REMOTE_ACCESS, "other bytes have arrived");
     }
   }

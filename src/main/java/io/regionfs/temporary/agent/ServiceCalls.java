@@ -18,7 +18,6 @@ import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.FabricSelection;
-import io.regionfs.verbs.disni.Pinning;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -174,7 +173,7 @@ record ServiceCalls(ClusterPlan plan, Path secretFile) {
     FabricRequest.Wish wish =
         plan.network().rdma() ? FabricRequest.Wish.VERBS : FabricRequest.Wish.SOFT;
     FabricRequest request =
-        new FabricRequest(wish, null, Pinning.AUTO).encrypted(plan.network().encrypts());
+        RdmaOptions.of(plan).request(wish).encrypted(plan.network().encrypts());
     return RpcTransports.over(
         FabricSelection.choose(request, Addresses.towards(addresses()), request.softDevice(secret)),
         secret);

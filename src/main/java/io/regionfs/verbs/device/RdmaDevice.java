@@ -22,4 +22,13 @@ public record RdmaDevice(String name, String node, List<RdmaPort> ports) {
   public Optional<RdmaPort> port(int number) {
     return ports.stream().filter(port -> port.number() == number).findFirst();
   }
+
+  public boolean isActive() {
+    return ports.stream().anyMatch(RdmaPort::isActive);
+  }
+
+  /** The speed of its fastest active port; 0: unknown. */
+  public int megabits() {
+    return ports.stream().filter(RdmaPort::isActive).mapToInt(RdmaPort::megabits).max().orElse(0);
+  }
 }

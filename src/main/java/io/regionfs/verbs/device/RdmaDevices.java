@@ -76,11 +76,39 @@ public record RdmaDevices(Path root, Map<String, List<InetAddress>> addresses) {
     }
   }
 
-  /** All devices, by name. */
+  /** The names of the devices without reliable connections, such as EFA and usNIC. */
+  public List<String> unsupported() throws IOException {
+    return names(root.resolve(CLASS)).stream().filter(name -> !hasConnections(name)).toList();
+  }
+
+  private boolean hasConnections(String device) {
+    String type = word(root.resolve(CLASS).resolve(device).resolve("node_type"));
+    return !type.equals("unspecified") && !type.startsWith("usNIC");
+  }
+
+  /** The speed of an interface; 0: unknown, as for most virtual ones. */
+  public int megabitsOf(String networkInterface) {
+    String speed = line(root.resolve("sys/class/net").resolve(networkInterface).resolve("speed"));
+    return speed.matches("\\d{1,8}") ? Integer.parseInt(speed) : 0;
+  }
+
+  /** A port's rate reads "400 Gb/sec (4X NDR)". On Ethernet the kernel only approximates it. */
+  private int megabitsOf(Path port, boolean ethernet, Set<String> interfaces) {
+    int speed = ethernet ? interfaces.stream().mapToInt(this::megabitsOf).max().orElse(0) : 0;
+    String rate = line(port.resolve("rate")).split(" ", -1)[0];
+    return speed == 0 && rate.matches("\\d{1,5}(\\.\\d)?")
+        ? (int) (1000 * Double.parseDouble(rate))
+        : speed;
+  }
+
+  /** All devices that RegionFS supports, by name. */
   public List<RdmaDevice> all() throws IOException {
     List<RdmaDevice> devices = new ArrayList<>();
     Map<String, String> nodes = nodes();
     for (String name : names(root.resolve(CLASS))) {
+      if (!hasConnections(name)) {
+        continue;
+      }
       Path directory = root.resolve(CLASS).resolve(name);
       boolean iwarp = word(directory.resolve("node_type")).equals(IWARP_NODE);
       Set<String> siblings = names(directory.resolve("device/net"));
@@ -129,7 +157,8 @@ public record RdmaDevices(Path root, Map<String, List<InetAddress>> addresses) {
         Integer.parseInt(number),
         word(directory.resolve("state")),
         iwarp ? "iWARP" : ethernet ? "RoCE" : "InfiniBand",
-        List.copyOf(interfaces));
+        List.copyOf(interfaces),
+        megabitsOf(directory, ethernet, interfaces));
   }
 
   /** The names of the files in /dev/infiniband, by device. */

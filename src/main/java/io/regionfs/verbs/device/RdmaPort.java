@@ -9,8 +9,9 @@ import java.util.List;
  * @param state "ACTIVE" if it works, else as the kernel names it: "DOWN", "INIT", "ARMED"
  * @param transport "InfiniBand", "RoCE" or "iWARP"
  * @param interfaces the network interfaces that it serves; empty if the kernel does not tell
+ * @param megabits its speed; 0: unknown
  */
-public record RdmaPort(int number, String state, String transport, List<String> interfaces) {
+public record RdmaPort(int number, String state, String transport, List<String> interfaces, int megabits) {
   public static final String ACTIVE = "ACTIVE";
 
   public RdmaPort {

@@ -10,17 +10,17 @@ import java.net.InetSocketAddress;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class ReadProbeTest {
-  private static ReadProbe probe(String ip, String token) throws IOException {
+class RdmaProbeTest {
+  private static RdmaProbe probe(String ip, String token) throws IOException {
     FabricSelection device =
         FabricSelection.choose(
             FabricRequest.soft(),
             new InetSocketAddress(ip, 0).getAddress(),
             SoftDeviceOptions.defaults());
-    return new ReadProbe(device, 0, new AgentCall.Listen(ip, token, true));
+    return new RdmaProbe(device, 0, 0, token);
   }
 
-  private static List<AgentCall.Peer> peers(ReadProbe alpha, ReadProbe beta) {
+  private static List<AgentCall.Peer> peers(RdmaProbe alpha, RdmaProbe beta) {
     return List.of(
         new AgentCall.Peer("alpha", "127.0.0.1", 0, alpha.lent()),
         new AgentCall.Peer("beta", "127.0.0.2", 0, beta.lent()));
@@ -28,17 +28,31 @@ class ReadProbeTest {
 
   @Test
   void aNetworkCountsOnlyIfTheTokenArrives() throws Exception {
-    try (ReadProbe alpha = probe("127.0.0.1", "right");
-        ReadProbe stranger = probe("127.0.0.2", "wrong")) {
+    try (RdmaProbe alpha = probe("127.0.0.1", "right");
+        RdmaProbe stranger = probe("127.0.0.2", "wrong")) {
       List<AgentCall.Peer> both;
-      try (ReadProbe beta = probe("127.0.0.2", "right")) {
+      try (RdmaProbe beta = probe("127.0.0.2", "right")) {
         both = peers(alpha, beta);
-        alpha.read(both);
-        beta.read(both);
+        alpha.reach(both);
+        beta.reach(both);
       }
-      assertThatThrownBy(() -> alpha.read(both)).hasMessageContainingAll("beta", "RDMA read fails");
-      assertThatThrownBy(() -> alpha.read(peers(alpha, stranger)))
+      assertThatThrownBy(() -> alpha.reach(both)).hasMessageContainingAll("beta", "RDMA connection fails");
+      assertThatThrownBy(() -> alpha.reach(peers(alpha, stranger)))
           .hasMessageContaining("other bytes");
+    }
+  }
+
+  @Test
+  void aNetworkThatCarriesNoCallsFails() throws Exception {
+    try (RdmaProbe alpha = probe("127.0.0.1", "right");
+        RdmaProbe beta = probe("127.0.0.2", "right")) {
+      AgentCall.LentToken real = beta.lent();
+      AgentCall.LentToken deaf;
+      try (RdmaProbe ended = probe("127.0.0.2", "right")) {
+        deaf = new AgentCall.LentToken(real.port(), ended.lent().callPort(), real.address(), real.key(), true);
+      }
+      assertThatThrownBy(() -> alpha.reach(List.of(new AgentCall.Peer("beta", "127.0.0.2", 0, deaf))))
+          .hasMessageContaining("RDMA send fails");
     }
   }
 }

@@ -1,0 +1,46 @@
+package io.regionfs.temporary.agent;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.verbs.device.FakeHost;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class HostCardsTest {
+  @TempDir private Path root = Path.of("");
+
+  private FakeHost twoCardsAndEfa() throws IOException {
+    FakeHost host = new FakeHost(root).address("ib0", "10.1.0.1").address("ib1");
+    for (int i = 0; i < 2; i++) {
+      host.device("mlx5_" + i, "ib", "4: ACTIVE", "ib" + i);
+      host.file("sys/class/infiniband/mlx5_" + i + "/ports/1/rate", "400 Gb/sec (4X NDR)");
+    }
+    host.device("mlx5_2", "ib", "1: DOWN").device("efa_0", "ib", "4: ACTIVE");
+    return host.file("sys/class/infiniband/efa_0/node_type", "7: unspecified");
+  }
+
+  @Test
+  void anAddressHasItsCardAndTheOthersHaveAReason() throws IOException {
+    HostCards cards = new HostCards(twoCardsAndEfa().devices(), (device, address) -> {});
+    assertThat(cards.describe(FakeHost.ip("10.1.0.1"), 16, "ib0", false))
+        .isEqualTo(new HostAddress("10.1.0.1", "10.1.0.0/16", "ib0", "mlx5_0", 400_000, false));
+    assertThat(cards.unusable())
+        .satisfiesExactly(
+            card -> assertThat(card.toString()).contains("mlx5_1", "400000", "no IP address"),
+            card -> assertThat(card.toString()).contains("efa_0").doesNotContain("address"));
+  }
+
+  @Test
+  void aCardThatRefusesLeavesItsAddressToTcp() throws IOException {
+    HostCards.Opening refuses =
+        (device, address) -> {
+          throw new IOException("no driver: install one");
+        };
+    HostCards cards = new HostCards(twoCardsAndEfa().devices(), refuses);
+    assertThat(cards.describe(FakeHost.ip("10.1.0.1"), 16, "ib0", false).rdma()).isFalse();
+    assertThat(cards.unusable())
+        .contains(new HostCards.Unusable("mlx5_0", 400_000, "no driver: install one"));
+  }
+}
