@@ -1,14 +1,14 @@
 package io.regionfs.data;
 
-import io.regionfs.verbs.LockedMemory;
-import io.regionfs.data.Transfer.Local;
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.Transfer.Local;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.RegisteredMemory;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicBoolean;

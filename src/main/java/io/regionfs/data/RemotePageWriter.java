@@ -107,8 +107,7 @@ final class RemotePageWriter {
         start < changed.last();
         start = changed.nextChanged(end)) {
       end = changed.runEnd(start);
-      transfer.store(
-          map, offset + start, offset + end, local.plus(start));
+      transfer.store(map, offset + start, offset + end, local.plus(start));
     }
   }
 }

@@ -1,8 +1,7 @@
 package io.regionfs.doctor;
 
-import io.regionfs.model.Sizes;
-import java.net.Inet4Address;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.model.Sizes;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.DeviceFiles;
 import io.regionfs.verbs.device.Libraries;
@@ -11,6 +10,7 @@ import io.regionfs.verbs.device.RdmaDevice;
 import io.regionfs.verbs.device.RdmaDevices;
 import io.regionfs.verbs.device.RdmaPort;
 import java.io.IOException;
+import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -30,7 +30,8 @@ import java.util.stream.Stream;
  * @param question asks a device for its limits, if no other check has found a problem
  */
 record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question question) {
-  private static final String SETUP = "install a package for this processor; in a clone: scripts/setup, after apt-get install gcc";
+  private static final String SETUP =
+      "install a package for this processor; in a clone: scripts/setup, after apt-get install gcc";
 
   /** Asks a device for its limits. */
   interface Question {

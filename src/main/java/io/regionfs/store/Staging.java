@@ -21,9 +21,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Memory for bytes on their way: other hosts put into it what this host is to write for them. It
- * does not count against the budget, but is limited to 64 MiB and its share of locked memory. A host that does not use its memory
- * within a minute loses it, or within ten seconds if others need it. That memory is deregistered
- * and not reused, because bytes may still be on their way to it. Safe for use by many threads.
+ * does not count against the budget, but is limited to 64 MiB and its share of locked memory. A
+ * host that does not use its memory within a minute loses it, or within ten seconds if others need
+ * it. That memory is deregistered and not reused, because bytes may still be on their way to it.
+ * Safe for use by many threads.
  *
  * <pre>
  * from     to       when

@@ -1,10 +1,10 @@
 package io.regionfs.temporary;
 
-import io.regionfs.temporary.agent.RdmaOptions;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.agent.HostAddress;
+import io.regionfs.temporary.agent.RdmaOptions;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.nio.file.Path;
 import java.util.ArrayList;

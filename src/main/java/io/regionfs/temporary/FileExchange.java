@@ -3,8 +3,8 @@ package io.regionfs.temporary;
 import io.regionfs.monitor.activity.NodeActivity;
 import io.regionfs.temporary.agent.AgentCall;
 import java.util.List;
-import java.util.Objects;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 
 /** Shows that new mounts work: each writes a file, which its {@link Neighbours} read. */

@@ -1,19 +1,19 @@
 package io.regionfs.temporary;
 
-import io.regionfs.temporary.agent.RdmaOptions;
-import io.regionfs.model.Counts;
-import java.util.Set;
-import java.util.ArrayList;
 import io.regionfs.admin.CommandException;
+import io.regionfs.model.Counts;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.agent.HostAddress;
+import io.regionfs.temporary.agent.RdmaOptions;
 import io.regionfs.verbs.disni.FabricRequest.Wish;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
@@ -27,7 +27,8 @@ record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan
     }
 
     private AgentCall.Peer peer(String host) {
-      return new AgentCall.Peer(host, choice.ipOf(host), portsOf(host).node(), portsOf(host).token());
+      return new AgentCall.Peer(
+          host, choice.ipOf(host), portsOf(host).node(), portsOf(host).token());
     }
   }
 
@@ -83,7 +84,9 @@ record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan
             host ->
                 new AgentCall.Reach(
                     token,
-                    Objects.requireNonNull(neighbours.get(host)).stream().map(found::peer).toList()));
+                    Objects.requireNonNull(neighbours.get(host)).stream()
+                        .map(found::peer)
+                        .toList()));
     return new Agents.Results<>(ports.replies(), reached.failures());
   }
 

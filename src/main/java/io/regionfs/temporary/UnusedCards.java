@@ -59,7 +59,8 @@ final class UnusedCards {
           && !isUsed
           && tried.stream().noneMatch(one -> address.equals(one.addresses().get(host)))) {
         cards.add(
-            new Unusable(address.device(), address.megabits(), "not all hosts can use such a card"));
+            new Unusable(
+                address.device(), address.megabits(), "not all hosts can use such a card"));
       }
     }
     return cards;

@@ -2,15 +2,14 @@ package io.regionfs.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.AfterEach;
-import io.regionfs.model.NodeId;
-import java.io.IOException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.soft.SeatedDevice;
+import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -23,10 +22,13 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Regions of another host, for a process that may lock the least that a node accepts. */
 @SuppressWarnings("MustBeClosedChecker") // each test closes its device
+@Tag("slow")
 class LimitedLockedMemoryTest extends RegionContract {
   private static final long LIMIT = 32L * MIB;
   private static final int THREADS = 24;

@@ -135,7 +135,8 @@ class RdmaChecksTest {
 
   @Test
   void efaGetsNoAdvice() throws IOException {
-    host.device("efa_0", "ib", "4: ACTIVE").file("sys/class/infiniband/efa_0/node_type", "7: unspecified");
+    host.device("efa_0", "ib", "4: ACTIVE")
+        .file("sys/class/infiniband/efa_0/node_type", "7: unspecified");
     assertThat(examine()).allSatisfy(f -> assertThat(f.advice()).isEmpty());
     assertThat(finding("rdma").found()).contains("efa_0", "reliable connections");
   }

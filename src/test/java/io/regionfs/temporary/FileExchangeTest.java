@@ -14,12 +14,21 @@ class FileExchangeTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"1, 1, 1", "3, 3, 9", "100, 100, 400", "1000, 1000, 4000", "100, 1, 100", "100, 50, 400", "9, 0, 0"})
+  @CsvSource({
+    "1, 1, 1",
+    "3, 3, 9",
+    "100, 100, 400",
+    "1000, 1000, 4000",
+    "100, 1, 100",
+    "100, 50, 400",
+    "9, 0, 0"
+  })
   void readsGrowInProportionToTheHosts(int count, int added, int reads) {
     List<String> hosts = hosts(count);
     List<String> writers = hosts.subList(count - added, count);
     FileExchange exchange = new FileExchange(hosts, writers);
-    assertThat(hosts.stream().flatMap(host -> exchange.readBy(host).names().stream())).hasSize(reads);
+    assertThat(hosts.stream().flatMap(host -> exchange.readBy(host).names().stream()))
+        .hasSize(reads);
     for (String writer : writers) {
       String before = hosts.get((hosts.indexOf(writer) + count - 1) % count);
       assertThat(exchange.readBy(before).names()).containsAll(exchange.writtenBy(writer).names());

@@ -2,18 +2,18 @@ package io.regionfs.temporary;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.temporary.agent.HostCards.Unusable;
 import io.regionfs.temporary.agent.AgentCall.Examined;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.util.stream.IntStream;
-import java.util.function.IntFunction;
 import io.regionfs.temporary.agent.HostAddress;
+import io.regionfs.temporary.agent.HostCards.Unusable;
 import io.regionfs.verbs.disni.FabricRequest.Wish;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class NetworkChoiceTest {
   private static final HostAddress DOCKER =
@@ -25,7 +25,8 @@ class NetworkChoiceTest {
   }
 
   private static HostAddress infiniband(int host, boolean usable) {
-    return new HostAddress("10.1.0." + host, "10.1.0.0/16", "ib0", usable ? "mlx5_0" : "", 100_000, false);
+    return new HostAddress(
+        "10.1.0." + host, "10.1.0.0/16", "ib0", usable ? "mlx5_0" : "", 100_000, false);
   }
 
   private static List<String> choices(Wish wish, List<HostAddress> a, List<HostAddress> b) {
@@ -77,7 +78,12 @@ class NetworkChoiceTest {
 
   private static HostAddress card(String name, String device, int gigabits, int net, int host) {
     return new HostAddress(
-        "10.%d.0.%d".formatted(net, host), "10.%d.0.0/16".formatted(net), name, device, 1000 * gigabits, false);
+        "10.%d.0.%d".formatted(net, host),
+        "10.%d.0.0/16".formatted(net),
+        name,
+        device,
+        1000 * gigabits,
+        false);
   }
 
   @ParameterizedTest
@@ -91,8 +97,10 @@ class NetworkChoiceTest {
 
   @Test
   void allHostsTakeTheSameRailOfOneSubnet() {
-    List<HostAddress> a = List.of(card("ib1", "mlx5_1", 400, 1, 11), card("ib0", "mlx5_0", 400, 1, 10));
-    List<HostAddress> b = List.of(card("ib0", "mlx5_0", 400, 1, 20), card("ib1", "mlx5_1", 400, 1, 21));
+    List<HostAddress> a =
+        List.of(card("ib1", "mlx5_1", 400, 1, 11), card("ib0", "mlx5_0", 400, 1, 10));
+    List<HostAddress> b =
+        List.of(card("ib0", "mlx5_0", 400, 1, 20), card("ib1", "mlx5_1", 400, 1, 21));
     assertThat(NetworkChoice.candidates(Map.of("a", a, "b", b), Wish.AUTO).get(0).text())
         .isEqualTo("10.1.0.0/16 (mlx5_0, 400 Gbit/s)");
   }

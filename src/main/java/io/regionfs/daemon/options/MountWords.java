@@ -1,10 +1,10 @@
 package io.regionfs.daemon.options;
 
-import java.util.Optional;
 import io.regionfs.model.UserInput;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 

@@ -1,9 +1,9 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.verbs.LockedMemory;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.store.MappingBudget;
 import io.regionfs.verbs.DeviceLimits;
+import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.device.MemoryLock;
 import io.regionfs.verbs.disni.FabricRequest;
 import io.regionfs.verbs.disni.Pinning;

@@ -1,6 +1,5 @@
 package io.regionfs.rpc.darpc;
 
-import io.regionfs.verbs.LockedMemory;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.ibm.disni.verbs.IbvContext;
@@ -13,6 +12,7 @@ import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.DaemonThreads;
+import io.regionfs.verbs.LockedMemory;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -75,7 +75,11 @@ public final class DarpcTransport implements RpcTransport {
 
   /** The same for a device that locks memory. */
   public DarpcTransport(
-      DarpcOptions options, @Nullable InetAddress source, ClusterSecret secret, boolean readOnly, LockedMemory locked) {
+      DarpcOptions options,
+      @Nullable InetAddress source,
+      ClusterSecret secret,
+      boolean readOnly,
+      LockedMemory locked) {
     this.locked = locked;
     this.readOnly = readOnly;
     this.options = options;

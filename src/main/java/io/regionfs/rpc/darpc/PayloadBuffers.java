@@ -1,12 +1,12 @@
 package io.regionfs.rpc.darpc;
 
-import io.regionfs.verbs.LockedMemory;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.IbvPd;
 import io.regionfs.posix.LibC;
 import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.verbs.LockedMemory;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -1,13 +1,13 @@
 package io.regionfs.temporary.agent;
 
-import io.regionfs.verbs.disni.FabricSelection;
-import io.regionfs.verbs.device.RdmaDevices;
 import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.doctor.Doctor;
 import io.regionfs.doctor.Finding;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ShellWords;
+import io.regionfs.verbs.device.RdmaDevices;
+import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -172,8 +172,7 @@ record ServiceCalls(ClusterPlan plan, Path secretFile) {
     ClusterSecret secret = ClusterSecret.in(secretFile);
     FabricRequest.Wish wish =
         plan.network().rdma() ? FabricRequest.Wish.VERBS : FabricRequest.Wish.SOFT;
-    FabricRequest request =
-        RdmaOptions.of(plan).request(wish).encrypted(plan.network().encrypts());
+    FabricRequest request = RdmaOptions.of(plan).request(wish).encrypted(plan.network().encrypts());
     return RpcTransports.over(
         FabricSelection.choose(request, Addresses.towards(addresses()), request.softDevice(secret)),
         secret);

@@ -11,7 +11,8 @@ import java.util.List;
  * @param interfaces the network interfaces that it serves; empty if the kernel does not tell
  * @param megabits its speed; 0: unknown
  */
-public record RdmaPort(int number, String state, String transport, List<String> interfaces, int megabits) {
+public record RdmaPort(
+    int number, String state, String transport, List<String> interfaces, int megabits) {
   public static final String ACTIVE = "ACTIVE";
 
   public RdmaPort {

@@ -1,6 +1,5 @@
 package io.regionfs.verbs.disni;
 
-import io.regionfs.verbs.LockedMemory;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.ibm.disni.verbs.IbvContext;
 import com.ibm.disni.verbs.IbvQP;
@@ -13,6 +12,7 @@ import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
+import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.RegisteredMemory;
 import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.device.MemoryLock;

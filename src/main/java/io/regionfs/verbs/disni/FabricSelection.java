@@ -1,14 +1,13 @@
 package io.regionfs.verbs.disni;
 
-import java.io.UncheckedIOException;
-import io.regionfs.verbs.device.MemoryLock;
-import io.regionfs.verbs.LockedMemory;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.device.Candidates;
 import io.regionfs.verbs.device.DeviceName;
+import io.regionfs.verbs.device.MemoryLock;
 import io.regionfs.verbs.device.RdmaDevice;
 import io.regionfs.verbs.device.RdmaDevices;
 import io.regionfs.verbs.lanes.LaneOptions;
@@ -16,6 +15,7 @@ import io.regionfs.verbs.lanes.LanedFabric;
 import io.regionfs.verbs.soft.SoftDevice;
 import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.HashSet;

@@ -1,11 +1,11 @@
 package io.regionfs.verbs.lanes;
 
-import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.FabricListener;
+import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.MemoryAlias;
 import io.regionfs.verbs.RegisteredMemory;
 import io.regionfs.verbs.TransferException;

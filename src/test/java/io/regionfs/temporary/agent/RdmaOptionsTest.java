@@ -15,7 +15,8 @@ class RdmaOptionsTest {
         .isEqualTo(new RdmaOptions(Pinning.ALWAYS, 106));
     assertThat(RdmaOptions.of(List.of("traffic-class=\"8\"")).request(Wish.VERBS).trafficClass())
         .isEqualTo(8);
-    assertThat(RdmaOptions.of(List.of("replicas=2"))).isEqualTo(new RdmaOptions(Pinning.AUTO, null));
+    assertThat(RdmaOptions.of(List.of("replicas=2")))
+        .isEqualTo(new RdmaOptions(Pinning.AUTO, null));
   }
 
   @Test

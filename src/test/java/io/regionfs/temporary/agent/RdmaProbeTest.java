@@ -36,7 +36,8 @@ class RdmaProbeTest {
         alpha.reach(both);
         beta.reach(both);
       }
-      assertThatThrownBy(() -> alpha.reach(both)).hasMessageContainingAll("beta", "RDMA connection fails");
+      assertThatThrownBy(() -> alpha.reach(both))
+          .hasMessageContainingAll("beta", "RDMA connection fails");
       assertThatThrownBy(() -> alpha.reach(peers(alpha, stranger)))
           .hasMessageContaining("other bytes");
     }
@@ -49,9 +50,12 @@ class RdmaProbeTest {
       AgentCall.LentToken real = beta.lent();
       AgentCall.LentToken deaf;
       try (RdmaProbe ended = probe("127.0.0.2", "right")) {
-        deaf = new AgentCall.LentToken(real.port(), ended.lent().callPort(), real.address(), real.key(), true);
+        deaf =
+            new AgentCall.LentToken(
+                real.port(), ended.lent().callPort(), real.address(), real.key(), true);
       }
-      assertThatThrownBy(() -> alpha.reach(List.of(new AgentCall.Peer("beta", "127.0.0.2", 0, deaf))))
+      assertThatThrownBy(
+              () -> alpha.reach(List.of(new AgentCall.Peer("beta", "127.0.0.2", 0, deaf))))
           .hasMessageContaining("RDMA send fails");
     }
   }
