@@ -120,9 +120,11 @@ public final class CacheMessages {
    * @param files as of then, like {@code bytes}
    * @param cachedBytes in memory; a file counts once for each host that has it
    * @param loadedBytes read from the origin
-   * @param hits opens of files whose bytes were in the cluster's memory
+   * @param hits opens of files whose bytes were in the cluster's memory or on its disks
    * @param misses opens of files that had to be loaded from the origin
    * @param excluded as in {@link Options}, like {@code writable}
+   * @param diskBytes that hosts have written to their disks or found there, in {@code diskPieces}
+   * @param diskReadBytes read from the disks
    */
   public record Cache(
       String directory,
@@ -138,11 +140,14 @@ public final class CacheMessages {
       long misses,
       List<Host> hosts,
       List<String> excluded,
-      boolean writable) {}
+      boolean writable,
+      long diskPieces,
+      long diskBytes,
+      long diskReadBytes) {}
 
   /**
    * @param unreachable why the host cannot read the origin; null: it can
    */
   public record Host(
-      String name, long cachedBytes, long loadedBytes, @Nullable String unreachable) {}
+      String name, long cachedBytes, long loadedBytes, @Nullable String unreachable, long diskBytes, long diskReadBytes) {}
 }

@@ -124,7 +124,14 @@ public final class CacheCalls {
   /** Answers from the whole copies. */
   public FileBytesList.Builder readFiles(ReadFiles ask, RpcResponder responder) {
     long before = epoch.get(); // the copies are found afterwards
-    return SmallFileReplies.answer(ask, responder, cached::useWhole).setCacheEpoch(before);
+    FileBytesList.Builder reply = SmallFileReplies.answer(ask, responder, cached::useWhole);
+    if (ask.getWithoutBytes()
+        && ask.getInodesCount() == 1
+        && reply.getFilesCount() == 0
+        && context.origins().isOnDisk(new InodeId(ask.getInodes(0)))) {
+      reply.addFilesBuilder().setInode(ask.getInodes(0));
+    }
+    return reply.setCacheEpoch(before);
   }
 
   /** As {@code CacheCall.join}. Does not wait. */

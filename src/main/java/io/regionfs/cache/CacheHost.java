@@ -2,6 +2,7 @@ package io.regionfs.cache;
 
 import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.cache.disk.DiskCache;
 import io.regionfs.data.Origins;
 import io.regionfs.data.Regions;
 import io.regionfs.data.RemoteRegions;
@@ -18,6 +19,7 @@ import io.regionfs.store.LentRegion;
 import io.regionfs.threads.Environment;
 import java.util.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The parts of a node that the cache borrows.
@@ -25,6 +27,7 @@ import java.util.Map;
  * @param regions all of the cluster, as programs reach them
  * @param peers other hosts, over connections of their own; it gives up after a few seconds
  * @param lends false on a read-only host, which keeps no copies
+ * @param disk null if this host keeps no pieces on a disk
  */
 public record CacheHost(
     NodeId self,
@@ -35,7 +38,8 @@ public record CacheHost(
     Regions regions,
     RemoteRegions peers,
     Origins origins,
-    boolean lends) {
+    boolean lends,
+    @Nullable DiskCache disk) {
   Environment environment() {
     return memory.environment();
   }

@@ -243,7 +243,7 @@ final class CopyAudit implements AutoCloseable {
     List<NodeId> hosts = peers.living();
     if (!unaware.isEmpty()) {
       cached.all().stream()
-          .filter(one -> unaware.contains(peers.trackerOf(one.file(), hosts)))
+          .filter(one -> unaware.contains(peers.trackerOf(one, hosts)))
           .forEach(copies::add);
     }
     announcements.withdraw(copies.stream().filter(CachedCopy::isEvicted).toList());

@@ -6,6 +6,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.ByteCounts;
+import io.regionfs.cache.disk.DiskCache;
 import io.regionfs.data.Holes;
 import io.regionfs.data.Origins;
 import io.regionfs.meta.Metadata;
@@ -30,6 +31,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What this host knows of the files that have an origin instead of a home: whether the origin still
@@ -48,6 +50,7 @@ public final class OriginFiles {
   private final CachedCopies cached;
   private final CacheHost host;
   private final FetchPool pool;
+  private final @Nullable KeeperDisk disk;
   private final ConfirmedVersions versions = new ConfirmedVersions();
   private final Map<InodeId, Counts> counts = new ConcurrentHashMap<>();
 
@@ -73,6 +76,17 @@ public final class OriginFiles {
     this.cached = host.cached();
     this.host = host;
     this.pool = pool;
+    DiskCache own = host.disk();
+    this.disk = own == null ? null : new KeeperDisk(environment, origins, own);
+  }
+
+  @Nullable KeeperDisk disk() {
+    return disk;
+  }
+
+  /** For a file of one piece. Its open then asks the origin no more than if it were in memory. */
+  boolean isOnDisk(InodeId file) {
+    return disk != null && disk.hasWhole(file);
   }
 
   /** How long a read of the file may wait for peers and its origin together. */
@@ -90,6 +104,9 @@ public final class OriginFiles {
     Duration waited = Duration.ofNanos(environment.nanos() - since);
     if (hasUnknownHoles(file)) {
       onMapped(file.inode(), origins.prepareAndMap(file.inode(), waited));
+    } else if (file.size() <= CachedCopy.PIECE_BYTES
+        && origins.placeOf(file.inode()).keepersByPath()) {
+      long unused = origins.identify(file, waited); // its bytes may be on a disk
     } else {
       origins.prepare(file.inode(), waited);
     }
@@ -197,6 +214,9 @@ public final class OriginFiles {
                 .setOpenedBytes(own.opened.sum())
                 .setReadBytes(own.read.sum()));
     origins.troubles().forEach((top, text) -> of.apply(top).setUnreachable(text));
+    if (disk != null) {
+      disk.count(of);
+    }
     for (CachedCopy copy : cached.all()) {
       InodeId top = copy.cache();
       if (top != null) {

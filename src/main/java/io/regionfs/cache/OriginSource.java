@@ -36,7 +36,7 @@ final class OriginSource implements PieceSource.Last {
   @Override
   public List<CachedAt> join(long number) {
     CachedCopy own = number == 0 ? null : context.cached().find(file.inode());
-    boolean keeperLoads = own == null || !own.isOfWholePrefetch();
+    boolean keeperLoads = own == null || !own.isOfWholePrefetch() || own.pathHash() != 0;
     // With a ticket, the keeper would admit all pieces, and so the holes too.
     boolean dense = context.origins().holesOf(file).isEmpty();
     return context.peers().join(file, number, dense ? ticket : 0, keeperLoads);
@@ -54,29 +54,43 @@ final class OriginSource implements PieceSource.Last {
 
   @Override
   public boolean read(Range range, PieceTarget target, long since) {
-    Origins origins = context.host().origins();
-    long now = context.environment().nanos();
     if (tolerant) {
-      origins.readTolerantly(file.inode(), range, target.address(), Duration.ofNanos(now - since));
-      return true;
+      Duration waited = Duration.ofNanos(context.environment().nanos() - since);
+      context.host().origins().readTolerantly(file.inode(), range, target.address(), waited);
+    } else {
+      read(range, target.address(), since);
+      onLoaded(range);
     }
+    return true;
+  }
+
+  /** Reads this version. */
+  void read(Range range, long address, long since) {
+    long now = context.environment().nanos();
     reading.incrementAndGet();
     try {
-      origins.read(file.inode(), range, target.address(), Duration.ofNanos(now - since));
+      context.host().origins().read(file.inode(), range, address, Duration.ofNanos(now - since));
     } finally {
       reading.decrementAndGet();
     }
     if (range.offset() == 0) { // later bytes may come from an earlier request
       context.origins().versions().onConfirmed(file.inode(), now);
     }
+    if (ticket == 0 && !missed.getAndSet(true)) {
+      context.origins().missed(file.inode());
+    }
+  }
+
+  /** The range has come from no other host's memory. */
+  void onLoaded(Range range) {
     CachedCopy own = context.cached().find(file.inode());
     if (own != null) {
       context.cached().onLoadFromOrigin(own, CachedCopy.pieceAt(range.offset()));
     }
-    if (ticket == 0 && !missed.getAndSet(true)) {
-      context.origins().missed(file.inode());
-    }
-    return true;
+  }
+
+  boolean isTolerant() {
+    return tolerant;
   }
 
   boolean isBeingRead() {

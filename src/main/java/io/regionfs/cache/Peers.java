@@ -23,11 +23,9 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,17 +36,13 @@ final class Peers {
   /** A host that did not answer is left out for this long, or each file would wait for it. */
   private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /** Of a file that is spread: so many that the hosts get even shares. */
-  private static final long SPANS = 4096;
-
   private static final int FILES_PER_CALL = 2_000;
-  private static final long SPREAD = 0x9E3779B97F4A7C15L; // 2^64 / golden ratio
 
   private final Environment environment;
   private final NodeId self;
   private final MetadataClient metadata;
   private final RemoteRegions regions;
-  private final FetchQueues queues;
+  private final Keepers keepers;
   private final Tracker tracker;
   private final RangeWaits waits;
   private final FetchPool pool;
@@ -60,7 +54,7 @@ final class Peers {
     this.census =
         new Census(
             node, pool.demanded(), host -> ask(host, CacheCall.newBuilder().setCensus(true)));
-    this.queues = queues;
+    this.keepers = new Keepers(node, queues);
     this.environment = node.environment();
     this.tracker = new Tracker(environment);
     this.waits =
@@ -104,61 +98,30 @@ final class Peers {
     return living.contains(file.home())
         ? file.home()
         : living.stream()
-            .max(Comparator.comparing(host -> rank(file.inode().value(), host)))
+            .max(Comparator.comparing(host -> Keepers.rank(file.inode().value(), host)))
             .orElse(self);
   }
 
-  /**
-   * Whether a file is too large for its keeper, so that each span of it has a keeper of its own.
-   */
-  boolean isSpread(Attributes file) {
-    ClusterNode keeper =
-        file.hasOrigin() && file.size() > CachedCopy.PIECE_BYTES
-            ? bestFor(file.inode().value())
-            : null;
-    return keeper != null && keeper.capacityBytes() > 0 && file.size() > keeper.capacityBytes();
+  /** The same for a copy, without a question to the metadata service. */
+  NodeId trackerOf(CachedCopy copy, List<NodeId> living) {
+    return copy.cache() != null ? keepers.of(copy) : trackerOf(copy.file(), living);
   }
 
-  /** The host that loads a piece of a file from its origin. A batch has one keeper. */
+  Keepers keepers() {
+    return keepers;
+  }
+
+  boolean isSpread(Attributes file) {
+    return keepers.isSpread(file);
+  }
+
   NodeId keeperOf(Attributes file, int piece) {
-    long span =
-        piece > 0 && isSpread(file)
-            ? queues.of(file).batchStart(piece) * SPANS / CachedCopy.piecesOf(file)
-            : 0;
-    ClusterNode keeper = bestFor(file.inode().value() + span * SPREAD);
-    return keeper == null ? self : keeper.id();
+    return keepers.of(file, piece);
   }
 
   /** Whether this host loads the piece from an origin for the cluster. */
   boolean keeps(Attributes file, int piece) {
     return file.hasOrigin() && keeperOf(file, piece).equals(self);
-  }
-
-  /** Each host gets keys in proportion to its memory. */
-  private @Nullable ClusterNode bestFor(long key) {
-    ClusterNode keeper = null;
-    double best = Double.NEGATIVE_INFINITY;
-    for (ClusterNode host : metadata.steadyNodes()) {
-      double rank = weightedRank(key, host);
-      if (host.isLender() && rank > best) {
-        keeper = host;
-        best = rank;
-      }
-    }
-    return keeper;
-  }
-
-  /**
-   * The hosts that may hold a file for which its keeper and this host have no room, the best first.
-   */
-  List<NodeId> spares(InodeId file) {
-    return metadata.steadyNodes().stream()
-        .filter(ClusterNode::isLender)
-        .sorted(Comparator.comparingDouble(host -> -weightedRank(file.value(), host)))
-        .skip(1)
-        .map(ClusterNode::id)
-        .filter(host -> !host.equals(self))
-        .toList();
   }
 
   /**
@@ -175,15 +138,6 @@ final class Peers {
       failed(host, e);
       return List.of();
     }
-  }
-
-  private static double weightedRank(long key, ClusterNode host) {
-    double uniform = (rank(key, host.id()) >>> 11) * 0x1.0p-53;
-    return (host.capacityBytes() + 1) / -Math.log(uniform);
-  }
-
-  private static long rank(long key, NodeId host) {
-    return new SplittableRandom(key * SPREAD + host.value()).nextLong();
   }
 
   CachedAt own(InodeId inode, long number) {
@@ -260,7 +214,7 @@ final class Peers {
     Map<NodeId, List<CachedAt>> byTracker = new HashMap<>();
     for (CachedCopy copy : copies) {
       byTracker
-          .computeIfAbsent(trackerOf(copy.file(), living), host -> new ArrayList<>())
+          .computeIfAbsent(trackerOf(copy, living), host -> new ArrayList<>())
           .add(own(copy.inode(), copy.number()));
     }
     return byTracker;

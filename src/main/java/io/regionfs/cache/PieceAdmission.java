@@ -27,7 +27,7 @@ final class PieceAdmission {
   private static final int PAID_BYTES = 4 * LEAST_READ_BYTES;
 
   /** The kernel asks for at least so much at once when a program streams a file. */
-  private static final int STREAMED_BYTES = 128 << 10;
+  static final int STREAMED_BYTES = 128 << 10;
 
   /**
    * A shorter run may be the kernel's read-around for a few faults of a mapping. The program has

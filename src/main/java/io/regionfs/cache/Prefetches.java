@@ -318,7 +318,7 @@ final class Prefetches implements AutoCloseable {
 
     /** Keepers get their files by their total memory, so one may be full while others are not. */
     private boolean spillOver(Attributes file) {
-      for (NodeId host : context.peers().spares(file.inode())) {
+      for (NodeId host : context.peers().keepers().spares(file)) {
         if (file.size() >= run.refused.getOrDefault(host, Long.MAX_VALUE)) {
           continue;
         }

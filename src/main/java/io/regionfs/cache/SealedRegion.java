@@ -194,7 +194,7 @@ final class SealedRegion extends ReadOnlyRegion {
       context.origins().checkVersion(file, start);
     } else if (file.isSmall() && warm) {
       admission.onPagedOpen(file);
-      if (!context.peers().haveSmall(file)) {
+      if (!context.origins().isOnDisk(file.inode()) && !context.peers().haveSmall(file)) {
         context.origins().checkVersionIfReachable(file, start);
       }
     } else if (!admission.isLoose(file, nothing)
@@ -206,9 +206,10 @@ final class SealedRegion extends ReadOnlyRegion {
 
   private void checkPieces(long start) {
     CachedCopy copy = cached.find(file.inode());
-    boolean loadsNow = copy != null && copy.awaits(0);
+    boolean loadsNow = copy != null && copy.awaits(0) && context.origins().disk() == null;
     own.await(0);
-    if (copy != null && copy.isWhole()) {
+    if ((copy != null && copy.isWhole())
+        || (file.size() <= CachedCopy.PIECE_BYTES && context.origins().isOnDisk(file.inode()))) {
       return;
     }
     PeerCopy peer = upstream.awaitPeer(0);

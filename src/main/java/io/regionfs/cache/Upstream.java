@@ -47,11 +47,8 @@ final class Upstream implements AutoCloseable {
   private final PieceSource.Last last;
   private final Lock joining;
 
-  /**
-   * In the order in which they are asked. A further tier of a keeper, such as a disk, belongs
-   * between the peers and the last source.
-   */
-  private final List<PieceSource> nearer = List.of(this::readAtTracker, this::readPeers);
+  /** In the order in which they are asked. */
+  private final List<PieceSource> nearer;
 
   /** By the keeper of the pieces. */
   private final Map<NodeId, Candidates> candidates = new ConcurrentHashMap<>();
@@ -90,6 +87,10 @@ final class Upstream implements AutoCloseable {
     this.file = file;
     this.number = number;
     this.last = last;
+    this.nearer =
+        last instanceof OriginSource origin && !origin.isTolerant()
+            ? List.of(this::readAtTracker, this::readPeers, new DiskSource(context, file, origin))
+            : List.of(this::readAtTracker, this::readPeers);
   }
 
   /** Reads a range within one piece. */

@@ -275,7 +275,7 @@ public record CacheControl(
               hosts.get(i).name(),
               one.getCachedBytes(),
               one.getLoadedBytes(),
-              one.getUnreachable().isEmpty() ? null : one.getUnreachable()));
+              one.getUnreachable().isEmpty() ? null : one.getUnreachable(), one.getDiskBytes(), one.getDiskReadBytes()));
     }
     long misses = counts.stream().mapToLong(CacheCounts::getMisses).sum();
     return new CacheMessages.Cache(
@@ -292,7 +292,10 @@ public record CacheControl(
         misses,
         described,
         List.copyOf(record.getOptions().getExcludedList()),
-        record.getOptions().getWritable());
+        record.getOptions().getWritable(),
+        counts.stream().mapToLong(CacheCounts::getDiskPieces).sum(),
+        counts.stream().mapToLong(CacheCounts::getDiskBytes).sum(),
+        counts.stream().mapToLong(CacheCounts::getDiskReadBytes).sum());
   }
 
   private static String state(CacheRecord record, List<CacheMessages.Host> hosts) {

@@ -6,6 +6,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.bucket.ReadableBucket;
+import io.regionfs.cache.disk.PieceFiles;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcDispatcher;
@@ -211,7 +212,8 @@ public final class Node implements ServingProcess {
             ports.memory().address(),
             replicas,
             state.key(),
-            state.isNew());
+            state.isNew(),
+ options.disk() == null ? null : new PieceFiles(transports.environment(), options.disk()));
     core = new NodeCore(session, dispatcher, setup);
     LentMemory lent = core.openMemory(records, directory.base());
     lent.spare().watch().follow(MemoryWatch::measureHost);
@@ -261,6 +263,7 @@ public final class Node implements ServingProcess {
                     trouble(transports.fabric()),
                     lent.cleaners().trouble(),
                     next.trouble(),
+                    core().diskTrouble(),
                     fileSystem.trouble(file -> lent.findOrNull(file) != null)));
     lifetimes.add("entry", () -> running.remove(entry));
     running.add(entry);

@@ -7,6 +7,8 @@ import io.regionfs.cache.CacheHost;
 import io.regionfs.cache.OriginFiles;
 import io.regionfs.cache.SealedFiles;
 import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.disk.DiskCache;
+import io.regionfs.cache.disk.PieceStore;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
@@ -77,6 +79,7 @@ public final class NodeCore {
    * @param replicas of the metadata service
    * @param key what identifies the node over all its processes
    * @param isNew whether this is the first of them
+   * @param disk null if this host keeps no pieces of caches on a disk
    */
   public record Setup(
       MountFlags flags,
@@ -84,7 +87,8 @@ public final class NodeCore {
       InetSocketAddress address,
       List<InetSocketAddress> replicas,
       long key,
-      boolean isNew) {}
+      boolean isNew,
+      @Nullable PieceStore disk) {}
 
   /** What serves the regions of this host, and finds those of the others. */
   public record Home(
@@ -112,6 +116,7 @@ public final class NodeCore {
   private final CompletableFuture<String> replacement = new CompletableFuture<>();
   private @Nullable LentMemory lent;
   private @Nullable CachedCopies cached;
+  private @Nullable DiskCache disk;
   private @Nullable Home home;
   private @Nullable RegionFileSystem fileSystem;
   private @Nullable CacheControl caches;
@@ -187,6 +192,9 @@ public final class NodeCore {
     OriginClient origins =
         lifetimes.add(
             "origins", new OriginClient(environment, metadata, transport, flags.timeout(), false));
+    if (setup.disk != null) {
+      disk = lifetimes.add("disk cache", new DiskCache(environment, setup.disk));
+    }
     SealedFiles sealed =
         lifetimes.add(
             "sealed files",
@@ -200,7 +208,8 @@ public final class NodeCore {
                     regions,
                     peers,
                     origins,
-                    !flags.readOnlyHost())));
+                    !flags.readOnlyHost(),
+ disk)));
     regions.cacheBy(sealed);
     HomeHandler calls =
         lifetimes.add("home calls", new HomeHandler(lent, copied, replicator, leases));
@@ -324,6 +333,9 @@ public final class NodeCore {
                   files::counts,
                   home().sealed::read,
                   buckets));
+      if (disk != null) {
+        service.onDiskPresent();
+      }
       home().origins.connect(session.node(), service);
       dispatcher.connectOrigins(service);
     }
@@ -355,6 +367,11 @@ public final class NodeCore {
 
   public CachedCopies cached() {
     return Objects.requireNonNull(cached);
+  }
+
+  /** Empty if there is none. */
+  public String diskTrouble() {
+    return disk == null ? "" : disk.trouble();
   }
 
   public LentMemory lent() {

@@ -63,6 +63,7 @@ final class Rehearsal {
             HugePageUse.NEVER,
             state,
             null,
+            null,
             "rehearsal",
             real.fabric(),
             real.secretFile(),

@@ -1,6 +1,8 @@
 package io.regionfs.data;
 
+import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import java.time.Duration;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +21,17 @@ public interface Origins {
       this(offset, length, offset + length);
     }
   }
+
+  /**
+   * What a file is called in every cluster.
+   *
+   * @param cache the top directory of its cache
+   * @param origin with its server, and the user who reads it
+   * @param keepersByPath whether the cache was added at a host with a disk
+   */
+  record Place(InodeId cache, String origin, String path, boolean bucket, boolean keepersByPath) {}
+
+  Place placeOf(InodeId file);
 
   /** Whether one request to the cache's origin serves all reads up to {@link Range#until}. */
   boolean isBucket(InodeId cache);
@@ -43,6 +56,15 @@ public interface Origins {
 
   /** As {@link Region#prepare}: fails as a read would. */
   void prepare(InodeId file, Duration waited);
+
+  /**
+   * As {@link #prepare}, but reads no bytes of a directory's file if its attributes tell its
+   * version, or it is one piece. Otherwise returns a checksum of its ends.
+   */
+  long identify(Attributes file, Duration waited);
+
+  /** Asks a keeper for a range from its disk. Returns false if the bytes do not come soon. */
+  boolean readDisk(NodeId keeper, InodeId file, Range range, long address, Duration waited);
 
   /** As {@link #prepare}. The same request finds the holes, as far as the origin shows them. */
   Holes prepareAndMap(InodeId file, Duration waited);

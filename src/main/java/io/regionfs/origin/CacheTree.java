@@ -2,6 +2,7 @@ package io.regionfs.origin;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.regionfs.data.Origins;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.MetadataClient;
@@ -48,6 +49,21 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
     } catch (InvalidProtocolBufferException e) {
       throw new FsException(Errno.EIO, "the origin of inode " + inode + " is damaged", e);
     }
+  }
+
+  /** Has nothing that differs between two clusters which cache the same origin. */
+  static Origins.Place lastingPlaceOf(MetadataClient metadata, InodeId file) {
+    OriginRecord place = placeOf(metadata, file);
+    InodeId top = new InodeId(place.getCache());
+    CacheRecord cache = new CacheTree(metadata, top).record();
+    String origin =
+        String.join(
+            "\0",
+            cache.getOrigin(),
+            cache.hasBucket() ? cache.getBucket().getUrl() : cache.getMount().getSource(),
+            Integer.toString(cache.getReader().getUid()));
+    return new Origins.Place(
+        top, origin, text(place.getPath()), cache.hasBucket(), cache.getKeepersByPath());
   }
 
   static ByteString bytes(String name) {

@@ -87,6 +87,9 @@ final class DirectoryOrigin implements Origin {
       throws IOException {
     Samples.OfFile earlier = new Samples.OfFile(samples, file.inode(), new NodeId(cache.getHost()));
     try (RangeRead read = new RangeRead(file.version(), range)) {
+      if (range.getIdentifies()) {
+        return read.identify(open, filesystems, earlier, sink);
+      }
       if (!read.from(open, filesystems, earlier.isKnown(), prints.own(file.inode()) == null)
           || !read.sample().stream().allMatch(earlier::offer)) {
         return false;

@@ -9,6 +9,7 @@ import io.regionfs.data.Holes;
 import io.regionfs.data.Origins;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.MetadataClient;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -63,6 +64,7 @@ public final class OriginClient implements Origins, AutoCloseable {
   private static final Duration BUCKET_COMMAND = Duration.ofSeconds(50);
 
   private static final Duration COMMAND = Duration.ofSeconds(15);
+  private static final Duration DISK = Duration.ofSeconds(5);
   private static final Duration QUESTION = Duration.ofSeconds(4);
 
   private static final Reply NO_ANSWER = Refusal.of(Errno.EAGAIN, "no answer");
@@ -169,6 +171,11 @@ public final class OriginClient implements Origins, AutoCloseable {
   }
 
   @Override
+  public Place placeOf(InodeId file) {
+    return whileCached(file, () -> CacheTree.lastingPlaceOf(metadata, file));
+  }
+
+  @Override
   public boolean isBucket(InodeId cache) {
     return whileCached(cache, () -> recordOf(cache).hasBucket());
   }
@@ -211,6 +218,38 @@ public final class OriginClient implements Origins, AutoCloseable {
   @Override
   public void prepare(InodeId file, Duration waited) {
     var unused = prepare(file, OriginRead.newBuilder(), waited);
+  }
+
+  @Override
+  public long identify(Attributes file, Duration waited) {
+    OriginRead.Builder ask = OriginRead.newBuilder().setOpens(true).setIdentifies(true);
+    ask.setLength((int) Math.min(Long.BYTES, file.size()));
+    long scratch = Memory.allocate(Long.BYTES);
+    try (Destination destination = new Destination(scratch)) {
+      Memory.putLong(scratch, 0);
+      int unused = readSome(file.inode(), ask.build(), destination, leftAfter(waited));
+      return Memory.getLong(scratch);
+    } finally {
+      Memory.free(scratch);
+    }
+  }
+
+  @Override
+  public boolean readDisk(NodeId keeper, InodeId file, Range range, long address, Duration waited) {
+    Duration left = leftAfter(waited);
+    Duration deadline = left == null || left.compareTo(DISK) > 0 ? DISK : left.dividedBy(2);
+    OriginCall.Builder call = OriginCall.newBuilder().setInode(file.value());
+    call.getReadBuilder().setCached(true).setFromDisk(true).setUntil(range.until());
+    for (int done = 0, length; done < range.length(); done += length) {
+      length = Math.min(range.length() - done, MOST_BYTES_IN_A_REPLY);
+      call.getReadBuilder().setOffset(range.offset() + done).setLength(length);
+      ByteString bytes = ask(metadata.node(keeper), cacheOf(file), call, deadline).getValue();
+      if (bytes.size() != length) {
+        return false;
+      }
+      Memory.put(address + done, bytes.toByteArray(), 0, length);
+    }
+    return true;
   }
 
   @Override

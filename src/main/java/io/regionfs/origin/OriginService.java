@@ -75,6 +75,8 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   /** As many as threads of programs and commands wait. */
   private final Workers forPrograms;
 
+  private volatile boolean hasDisk;
+
   /**
    * The caches of buckets. The client library has this class, but not the S3 client behind this.
    */
@@ -151,11 +153,16 @@ public final class OriginService implements RpcHandler, AutoCloseable {
         .begin(newRecord(directory, origin, reader).setGuarded(guarded).setBucket(bucket).build());
   }
 
+  /** This host keeps pieces on its disk, and the others are expected to do so too. */
+  public void onDiskPresent() {
+    hasDisk = true;
+  }
+
   private CacheRecord.Builder newRecord(InodeId directory, String origin, Credentials reader) {
     CacheRecord.Builder cache = CacheRecord.newBuilder().setOrigin(origin).setHost(self.value());
     cache.getReaderBuilder().setUid(reader.uid()).setGid(reader.gid()).setComplete(true);
     cache.getReaderBuilder().addAllGroups(reader.groups());
-    return cache.setLimit(limitOf(directory));
+    return cache.setLimit(limitOf(directory)).setKeepersByPath(hasDisk);
   }
 
   private OriginMount mountOf(CacheRecord cache) {

@@ -100,6 +100,26 @@ final class RangeRead implements AutoCloseable {
     return true;
   }
 
+  /** As {@link io.regionfs.data.Origins#identify}. Returns false for another version. */
+  boolean identify(int file, Filesystems filesystems, Samples.OfFile earlier, ReadSink sink)
+      throws IOException {
+    FileStat now = FilesAt.stat(file, "", true);
+    if (!version.isOf(now)) {
+      return false;
+    }
+    OptionalLong ends = OptionalLong.of(0);
+    if (version.size() > OriginService.MOST_BYTES && filesystems.isFuse(now)) {
+      boolean unused = setDirect(file, true);
+      ends = earlier.first().isPresent() ? earlier.first() : sampleAt(file, version.size(), true);
+      if (ends.isEmpty() || !earlier.offer(ends.getAsLong())) {
+        return false;
+      }
+    }
+    Memory.putLong(buffer, ends.getAsLong());
+    sink.accept(buffer, Math.min(length, Long.BYTES));
+    return true;
+  }
+
   /** For a buffer with the whole file. */
   private long sampleOfBuffer() {
     int end = Math.min(length, SAMPLE_BYTES);

@@ -5,6 +5,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.OptionalLong;
 
 /**
  * Tells the versions of a file apart if its attributes do not. A FUSE filesystem such as rclone
@@ -30,7 +31,11 @@ final class Samples {
   /** The samples of one file. */
   record OfFile(Samples all, InodeId file, NodeId adder) {
     boolean isKnown() {
-      return all.has(file);
+      return first().isPresent();
+    }
+
+    OptionalLong first() {
+      return all.firstOf(file);
     }
 
     /** As {@link Samples#offer}. May wait for another host. */
@@ -52,7 +57,8 @@ final class Samples {
     return same;
   }
 
-  private synchronized boolean has(InodeId file) {
-    return first.containsKey(file);
+  private synchronized OptionalLong firstOf(InodeId file) {
+    Long known = first.get(file);
+    return known == null ? OptionalLong.empty() : OptionalLong.of(known);
   }
 }

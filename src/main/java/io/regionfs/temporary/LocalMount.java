@@ -26,7 +26,7 @@ final class LocalMount {
 
   /** Mount options that concern the hosts' memory, ports and devices. */
   private static final String OF_LENDERS =
-      "(memory|memory-dir|huge-pages|keep-on-disk|http|metrics-listen|rdma-device)(=.*)?";
+      "(memory|memory-dir|huge-pages|keep-on-disk|disk.cache(.size)?|http|metrics-listen|rdma-device)(=.*)?";
 
   private final Agents agents;
   private final ClusterRequest options;

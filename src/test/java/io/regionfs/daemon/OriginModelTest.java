@@ -10,6 +10,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
+import io.regionfs.simulation.SimulatedDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,11 +25,12 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Reads a cache at random while its origin changes, memory fills up and hosts are lost. A read
+ * Reads a cache at random while its origin changes, memory fills up, disks fail and hosts are lost. A read
  * gives one whole version, never an older one than the last refresh or read has shown. {@code
  * -Dregionfs.seed=N} runs another seed.
  */
@@ -47,6 +49,7 @@ class OriginModelTest {
   private final Map<String, List<byte[]>> versions = new TreeMap<>();
 
   private final List<Held> held = new ArrayList<>();
+  private boolean disks;
 
   private record Held(NodeHost host, OpenFile file, List<byte[]> versions) {}
 
@@ -59,8 +62,13 @@ class OriginModelTest {
     cluster.close();
   }
 
-  @Test
-  void aReadGivesOneVersion(@TempDir Path here) throws Exception {
+  @ParameterizedTest(name = "with disks: {0}")
+  @ValueSource(booleans = {false, true})
+  void aReadGivesOneVersion(boolean withDisks, @TempDir Path here) throws Exception {
+    disks = withDisks;
+    if (disks) {
+      cluster.useDisks(here.resolve("disks"), HOST_BYTES);
+    }
     Path origin = Files.createDirectory(here.toRealPath().resolve("origin"));
     for (int i = 0; i < FILES; i++) {
       change(origin, "f" + i);
@@ -81,7 +89,7 @@ class OriginModelTest {
       lose(cache, host);
       return;
     }
-    int choice = random.nextInt(12);
+    int choice = random.nextInt(disks ? 15 : 12);
     cluster.tell(host + ", " + name + ": " + choice);
     switch (choice) {
       case 0, 1 -> change(cache.origin, name);
@@ -97,7 +105,20 @@ class OriginModelTest {
       }
       case 4, 5 -> held.add(new Held(host, cache.open(host, name), List.copyOf(possible)));
       case 6 -> readHeld();
+      case 12 -> hurt(host.disk());
+      case 13, 14 -> List.copyOf(host.cached().all()).forEach(host.cached()::evict);
       default -> read(cache, host, name);
+    }
+  }
+
+  private void hurt(SimulatedDisk disk) {
+    int choice = random.nextInt(6);
+    disk.hangs = choice == 0;
+    disk.fails = choice == 1;
+    if (choice == 2) {
+      disk.clean();
+    } else if (choice == 3) {
+      disk.damage(random);
     }
   }
 

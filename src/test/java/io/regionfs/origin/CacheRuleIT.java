@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * A program sees in a cache what it would have seen in a read-only mount of the origin at the last
@@ -30,7 +31,7 @@ class CacheRuleIT {
   @Test
   void aUserSeesInACacheWhatAReadOnlyMountShows() throws Exception {
     try (ClusterFixture cluster = ClusterFixture.asUser(1, "after-6.8", "-o", "allow_other=no")) {
-      compare(cluster, "");
+      compare(cluster, "", false);
       linksThatLeadOutAreKeptButAreNoDataSet(cluster);
       programsKeepTheirIndexesBesideAColleaguesData(cluster);
     }
@@ -39,8 +40,19 @@ class CacheRuleIT {
   @Test
   void rootSeesInACacheWhatAReadOnlyMountShows() throws Exception {
     try (ClusterFixture cluster = new ClusterFixture(1)) {
-      compare(cluster, "--keep-links");
+      compare(cluster, "--keep-links", false);
       whatTheReaderCannotListIsClosedToRootToo(cluster);
+    }
+  }
+
+  @Test
+  void aCacheShowsTheSameThroughADiskThatEarlierCachesHaveFilled(@TempDir Path disk)
+      throws Exception {
+    try (ClusterFixture cluster =
+        new ClusterFixture(1, 1, "--disk-cache", disk, "--memory", "1M")) {
+      compare(cluster, "--keep-links", true);
+      assertThat(onHost(cluster, "$R cache list $M").succeeded().out())
+          .containsPattern("from disk +[1-9]");
     }
   }
 
@@ -72,7 +84,10 @@ class CacheRuleIT {
     return cluster.exec(1, "env", "-C", cluster.directory, program, mount, "sh", "-ec", script);
   }
 
-  private static void compare(ClusterFixture cluster, String option) throws Exception {
+  /**
+   * @param anew whether every other round makes a new cache, as a later job does
+   */
+  private static void compare(ClusterFixture cluster, String option, boolean anew) throws Exception {
     long seed = Seeds.choose();
     Path top = cluster.directory.toRealPath().resolve("rule");
     asRoot(cluster, "mkdir rule; cd rule; mkdir origin mounted; mount --bind -o ro origin mounted");
@@ -82,7 +97,11 @@ class CacheRuleIT {
             .shell
             .run("/usr/bin/python3", PROGRAM, "change", top, seed + "." + round)
             .succeeded();
-        String command = round == 0 ? "add " + option + " rule/origin" : "refresh";
+        boolean adds = round == 0 || (anew && round % 2 == 0);
+        if (adds && round > 0) {
+          onHost(cluster, "$R cache remove $M/cache").succeeded();
+        }
+        String command = adds ? "add " + option + " rule/origin" : "refresh";
         onHost(cluster, "$R cache " + command + " $M/cache").succeeded();
         Shell.Result compared =
             cluster.exec(

@@ -2,6 +2,7 @@ package io.regionfs.simulation;
 
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.cache.disk.DiskOptions;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
@@ -67,6 +68,7 @@ public final class NodeHost extends Host {
   private final MountFlags flags;
   private Consumer<Node> programs = node -> {};
   private @Nullable Node node;
+  private final @Nullable SimulatedDisk disk;
   private int boots;
   private boolean hasStarted;
 
@@ -75,6 +77,8 @@ public final class NodeHost extends Host {
     this.cluster = cluster;
     this.memoryBytes = memoryBytes;
     this.flags = flags;
+    DiskOptions all = cluster.disks;
+    this.disk = all == null ? null : new SimulatedDisk(new DiskOptions(all.directory().resolve(name), all.mostBytes()));
   }
 
   /** Each process runs this when it has joined. */
@@ -97,6 +101,10 @@ public final class NodeHost extends Host {
 
   public CachedCopies cached() {
     return node().core.cached();
+  }
+
+  public SimulatedDisk disk() {
+    return Objects.requireNonNull(disk, "it has no disk");
   }
 
   public LentMemory lent() {
@@ -186,7 +194,7 @@ public final class NodeHost extends Host {
         new NodeCore(
             session,
             dispatcher,
-            new NodeCore.Setup(flags, options, data, cluster.service(), key, isNew));
+            new NodeCore.Setup(flags, options, data, cluster.service(), key, isNew, disk == null ? null : disk.storeOf(started)));
     LentMemory lent = core.openMemory(records, base());
     core.openHome();
     core.openFiles(false);

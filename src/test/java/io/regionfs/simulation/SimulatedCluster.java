@@ -2,6 +2,7 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.cache.disk.DiskOptions;
 import io.regionfs.client.Transports;
 import io.regionfs.daemon.Operator;
 import io.regionfs.daemon.options.MountFlags;
@@ -48,6 +49,7 @@ public final class SimulatedCluster implements AutoCloseable {
 
   final Scheduler scheduler;
   final Path directory;
+  @Nullable DiskOptions disks;
   SimulatedFabric.Device device;
   SimulatedFabric.Keys keys = SimulatedFabric.Keys.AMPLE;
 
@@ -115,6 +117,11 @@ public final class SimulatedCluster implements AutoCloseable {
   /** To be called before nodes are added. */
   public void useProcessors(int count) {
     scheduler.processors = count;
+  }
+
+  /** Nodes that are added from now on have disk caches, each in a subdirectory with its name. */
+  public void useDisks(Path parent, long bytesOfEach) {
+    disks = new DiskOptions(parent, bytesOfEach);
   }
 
   public List<InetSocketAddress> service() {

@@ -69,6 +69,7 @@ public final class CachedCopy {
   private volatile boolean ofWholePrefetch;
 
   private final @Nullable InodeId cache;
+  private final long pathHash;
 
   /**
    * Describes pieces of a file that has an origin.
@@ -76,8 +77,9 @@ public final class CachedCopy {
    * @param top the top directory of the file's cache
    * @param duplicate whether another host may have them
    * @param atKeeper whether this host loads them for the cluster
+   * @param pathHash from which its keepers follow; 0: they follow from its inode
    */
-  public record OfCache(InodeId top, boolean duplicate, boolean atKeeper) {}
+  public record OfCache(InodeId top, boolean duplicate, boolean atKeeper, long pathHash) {}
 
   /** Counts the memory of all copies. */
   interface Owner {
@@ -89,6 +91,7 @@ public final class CachedCopy {
 
   CachedCopy(Owner owner, Attributes file, @Nullable OfCache cached, SpareRegion region) {
     this.cache = cached == null ? null : cached.top;
+    this.pathHash = cached == null ? 0 : cached.pathHash;
 
     this.owner = owner;
     this.file = file;
@@ -380,6 +383,11 @@ public final class CachedCopy {
   /** The top directory of the file's cache; null if the file has a home. */
   public @Nullable InodeId cache() {
     return cache;
+  }
+
+  /** As in {@link OfCache}. */
+  public long pathHash() {
+    return pathHash;
   }
 
   /** Why a piece was given up since the latest prefetch began; null if none was. */

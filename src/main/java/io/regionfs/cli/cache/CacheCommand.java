@@ -4,6 +4,7 @@ import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.bucket.BucketAddress;
+import io.regionfs.cache.disk.DiskDirectory;
 import io.regionfs.cli.lookup.MountQuestion;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.options.BucketOptions;
@@ -59,7 +60,7 @@ public final class CacheCommand implements Runnable {
   @Override
   public void run() {
     throw new ParameterException(
-        commandLine(), "a command is missing: add, refresh, list, login or remove");
+        commandLine(), "a command is missing: add, refresh, list, login, remove or clear-disk");
   }
 
   private CommandLine commandLine() {
@@ -216,7 +217,11 @@ public final class CacheCommand implements Runnable {
       out.println(
           "  files      " + Counts.format(cache.files()) + " with " + Sizes.format(cache.bytes()));
       out.println("  in memory  " + Sizes.format(cache.cachedBytes()));
-      out.println("  loaded     " + Sizes.format(cache.loadedBytes()));
+      if (cache.diskBytes() + cache.diskReadBytes() > 0) {
+        out.println("  on disk    " + Sizes.format(cache.diskBytes()));
+        out.println("  from disk  " + Sizes.format(cache.diskReadBytes()));
+      }
+      out.println("  loaded     " + Sizes.format(cache.loadedBytes()) + " from the origin");
       String share = opens == 0 ? "" : " (" + 100 * cache.hits() / opens + " %)";
       out.println("  hits       " + Counts.format(cache.hits()) + share);
       out.println("  misses     " + Counts.format(cache.misses()));
@@ -273,6 +278,34 @@ public final class CacheCommand implements Runnable {
     json.print(
         Map.of("loggedIn", top.path().toString()),
         out -> out.println(top.path() + " is read with your present keys"));
+    return ExitCodes.DONE;
+  }
+
+  @Command(
+      name = "clear-disk",
+      sortOptions = false,
+      description = {
+        "Remove what your mounts have stored in a disk cache of this host.",
+        "%nIt needs no mount, and running mounts go on. Other files in the directory stay.%n"
+      },
+      footer = {"%nExample:", "  regionfs cache clear-disk /local/cache"})
+  int clearDisk(
+      @Mixin JsonOption json,
+      @Parameters(paramLabel = "DIR", description = "The directory that --disk-cache has named.")
+          Path directory) {
+    DiskDirectory.Cleared cleared;
+    try {
+      cleared = DiskDirectory.clear(directory.toAbsolutePath().normalize());
+    } catch (IOException e) {
+      throw new CommandException("cannot clear " + directory + ": " + e.getMessage(), e);
+    }
+    json.print(
+        cleared,
+        out ->
+            out.println(
+                cleared.pieces() == 0
+                    ? "you have no disk cache in " + directory
+                    : "removed " + Sizes.format(cleared.bytes()) + " from " + directory));
     return ExitCodes.DONE;
   }
 

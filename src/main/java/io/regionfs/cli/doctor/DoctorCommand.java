@@ -1,6 +1,7 @@
 package io.regionfs.cli.doctor;
 
 import io.regionfs.admin.Json;
+import io.regionfs.cli.options.DiskCacheCheck;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
@@ -14,6 +15,7 @@ import io.regionfs.verbs.disni.FabricRequest;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -50,6 +52,12 @@ public final class DoctorCommand implements Callable<Integer> {
   @Option(names = "--listen", paramLabel = "IP[:PORT]", description = "Where a mount would listen.")
   private @Nullable String listen;
 
+  @Option(
+      names = "--disk-cache",
+      paramLabel = "DIR",
+      description = "Where a mount would keep the files of caches on this host's disk.")
+  private @Nullable Path diskCache;
+
   @Option(names = "--json", description = "Print one JSON object.")
   private boolean json;
 
@@ -60,6 +68,9 @@ public final class DoctorCommand implements Callable<Integer> {
     List<Finding> findings = new ArrayList<>(Doctor.ofThisMachine().examine());
     if (address != null || request.insists()) {
       findings.addAll(FabricCheck.examine(request, address));
+    }
+    if (diskCache != null) {
+      findings.add(DiskCacheCheck.examine(diskCache.toAbsolutePath().normalize()));
     }
     StepNamespaces.examine().ifPresent(findings::add);
     findings.add(SecretCheck.examine(fabric, address));

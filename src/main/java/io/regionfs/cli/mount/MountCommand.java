@@ -3,6 +3,8 @@ package io.regionfs.cli.mount;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.lookup.Deployments;
 import io.regionfs.cli.options.Capacities;
+import io.regionfs.cli.options.DiskCacheCheck;
+import io.regionfs.cli.options.DiskCacheOptions;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.cli.options.FurtherAddresses;
 import io.regionfs.cli.options.LongOptionsInLists;
@@ -160,6 +162,8 @@ public final class MountCommand implements Callable<Integer> {
               + " reboot. Default: a reboot loses their contents.")
   private @Nullable Path keepOnDisk;
 
+  @Mixin private final DiskCacheOptions disk = new DiskCacheOptions();
+
   @Option(
       names = "--name",
       paramLabel = "NAME",
@@ -275,6 +279,9 @@ public final class MountCommand implements Callable<Integer> {
     if (!logout.isEmpty()) {
       say(logout);
     }
+    if (!inBackground && waiter == 0 && node.disk() != null) {
+      DiskCacheCheck.beforeMount(node.disk().directory(), this::say);
+    }
     if (foreground || inBackground) {
       return serve(node, state);
     }
@@ -365,6 +372,7 @@ public final class MountCommand implements Callable<Integer> {
               ? directories.claimState(mountPoint, this::say)
               : stateDirectory.toAbsolutePath().normalize(),
           keepOnDisk == null ? null : keepOnDisk.toAbsolutePath().normalize(),
+          disk.request(mountPoint),
           name == null ? null : checkedName(UserInput.strip(name)),
           fabric.request().with(pinning).with(further.withLanes(lanes)),
           fabric.secretFile(),
@@ -383,6 +391,10 @@ public final class MountCommand implements Callable<Integer> {
     }
     if (memory != null) {
       throw new IllegalArgumentException("a read-only host lends no memory: leave out --memory");
+    }
+    if (disk.isGiven()) {
+      throw new IllegalArgumentException(
+          "a read-only host keeps nothing for the cluster: leave out --disk-cache");
     }
     if (keepOnDisk != null) {
       throw new IllegalArgumentException(

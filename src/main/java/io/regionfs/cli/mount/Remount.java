@@ -1,6 +1,7 @@
 package io.regionfs.cli.mount;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.cache.disk.DiskOptions;
 import io.regionfs.cli.options.ValueSyntax;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.options.MountFlags;
@@ -15,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -81,6 +83,7 @@ public final class Remount {
     fixed.put("name", String.valueOf(options.name()));
     fixed.put("state-dir", options.stateDirectory());
     fixed.put("memory-dir", options.memoryDirectory());
+    fixed.put("disk-cache", Optional.ofNullable(options.disk()).map(DiskOptions::directory));
     fixed.put(
         "fabric, rdma-device, traffic-class or encrypt",
         options.fabric().with(Pinning.AUTO).with(LaneOptions.ONE));

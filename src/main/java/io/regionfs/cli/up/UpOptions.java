@@ -1,5 +1,6 @@
 package io.regionfs.cli.up;
 
+import io.regionfs.cli.options.DiskCacheOptions;
 import io.regionfs.model.UserInput;
 import io.regionfs.temporary.ClusterRequest;
 import io.regionfs.temporary.Staging;
@@ -9,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** The options that {@code up} and {@code run} share. */
@@ -26,6 +28,8 @@ final class UpOptions {
       paramLabel = "DIR",
       description = "The tmpfs of that memory. Default: /dev/shm.")
   private @Nullable Path memoryDirectory;
+
+  @Mixin private final DiskCacheOptions disk = new DiskCacheOptions();
 
   @Option(
       names = "--stage-in",
@@ -89,8 +93,10 @@ final class UpOptions {
         encrypt
             || UserInput.isOn(
                 "$REGIONFS_ENCRYPT", System.getenv().getOrDefault("REGIONFS_ENCRYPT", ""));
+    List<String> options = new ArrayList<>(mountOptions);
+    options.addAll(disk.asMountOptions(Path.of(mountPoint)));
     return new ClusterRequest(
-        new ClusterRequest.Mounts(memory, memoryDirectory, mountOptions),
+        new ClusterRequest.Mounts(memory, memoryDirectory, options),
         new ClusterRequest.Links(
             Optional.ofNullable(network).map(UserInput::strip), fabric, encrypts),
         new ClusterRequest.Stages(

@@ -1,6 +1,7 @@
 package io.regionfs.daemon.options;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.cache.disk.DiskOptions;
 import io.regionfs.client.Addresses;
 import io.regionfs.fuse.FuseOptions;
 import io.regionfs.model.UserInput;
@@ -22,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param memoryDirectory the node makes its directory for lent memory below this one
  * @param keepOnDisk the directory for a copy of the memory while the node is stopped; null: there
  *     is none
+ * @param disk where pieces of caches are kept; null: only in memory
  * @param name the name of the node; null: the host's name
  * @param secretFile has the cluster's secret; null: there is none
  * @param metrics the address for Prometheus; null: there are no metrics
@@ -36,6 +38,7 @@ public record NodeOptions(
     HugePageUse hugePages,
     Path stateDirectory,
     @Nullable Path keepOnDisk,
+    @Nullable DiskOptions disk,
     @Nullable String name,
     FabricRequest fabric,
     @Nullable Path secretFile,
@@ -69,6 +72,7 @@ public record NodeOptions(
         hugePages,
         stateDirectory,
         keepOnDisk,
+        disk,
         name,
         fabric,
         secretFile,
@@ -98,6 +102,12 @@ public record NodeOptions(
     words.addAll(List.of("--state-dir", stateDirectory.toString()));
     if (keepOnDisk != null) {
       words.addAll(List.of("--keep-on-disk", keepOnDisk.toString()));
+    }
+    if (disk != null) {
+      words.addAll(List.of("--disk-cache", disk.directory().toString()));
+      if (disk.mostBytes() != 0) {
+        words.addAll(List.of("--disk-cache-size", disk.mostBytes() + "B"));
+      }
     }
     if (name != null) {
       words.addAll(List.of("--name", name));

@@ -73,6 +73,7 @@ class CheckpointerTest {
         state,
         keepOnDisk,
         null,
+        null,
         FabricRequest.auto(),
         null,
         null,

@@ -47,6 +47,7 @@ class NodeStateTest {
             state,
             null,
             null,
+            null,
             FabricRequest.auto(),
             null,
             null,

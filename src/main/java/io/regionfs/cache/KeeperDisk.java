@@ -1,0 +1,217 @@
+package io.regionfs.cache;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.cache.disk.DiskCache;
+import io.regionfs.cache.disk.DiskCache.Outcome;
+import io.regionfs.cache.disk.PieceKey;
+import io.regionfs.data.Origins;
+import io.regionfs.data.Origins.Place;
+import io.regionfs.data.Origins.Range;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.Memory;
+import io.regionfs.proto.CacheCounts;
+import io.regionfs.threads.Environment;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.concurrent.locks.Lock;
+import java.util.function.Function;
+import java.util.function.ObjLongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the pieces that this host keeps through its disk. What the disk lacks is loaded from the
+ * origin, and stored. A piece of an earlier cache is used only after the origin has shown this
+ * cache's user that version. Safe for use by many threads.
+ */
+final class KeeperDisk {
+  private static final int MOST_RECENT_FILES = 16_384;
+
+  private final Environment environment;
+  private final Origins origins;
+  private final DiskCache disk;
+
+  /** By their top directories. */
+  private final Map<InodeId, OfCache> caches = new ConcurrentHashMap<>();
+
+  /** The least recently used first. */
+  @GuardedBy("this")
+  private final Map<InodeId, RecentFile> recent = new LinkedHashMap<>(16, 0.75f, true);
+
+  /** Short reads of one piece share its load. */
+  private final Map<PieceKey, CompletableFuture<Void>> loading = new ConcurrentHashMap<>();
+
+  private record OfCache(Instant began, KnownPieces known, LongAdder readBytes) {}
+
+  private final class RecentFile {
+    final Lock asking = environment.newLock();
+
+    /** As {@link Origins#identify}; null until the origin has confirmed the version. */
+    volatile @Nullable Long sample;
+
+    volatile boolean missed;
+  }
+
+  KeeperDisk(Environment environment, Origins origins, DiskCache disk) {
+    this.environment = environment;
+    this.origins = origins;
+    this.disk = disk;
+  }
+
+  /**
+   * Reads a range within one piece. Returns false if the disk neither has nor wants the piece.
+   *
+   * @param origin reads a range of the file to an address
+   * @param since as in {@link PieceSource#read}
+   */
+  boolean read(
+      Attributes file, Range range, long address, ObjLongConsumer<Range> origin, long since) {
+    try {
+      Piece piece = new Piece(file, CachedCopy.pieceAt(range.offset()), since);
+      if (piece.read(range, address)) {
+        return true;
+      }
+      if (range.length() == piece.length) {
+        piece.load(range.until(), address, origin);
+        return true;
+      }
+      return !piece.isPeek(range) && disk.isTaking() && piece.loadFor(range, address, origin);
+    } catch (InterruptedException e) {
+      throw FetchPool.interrupted(file.inode(), e);
+    }
+  }
+
+  /** For a file of one piece: whether its cache has stored or used that. Does not wait. */
+  boolean hasWhole(InodeId file) {
+    return caches.values().stream().anyMatch(cache -> cache.known.has(file, 0));
+  }
+
+  /** Adds this disk's counts to those of the caches. */
+  void count(Function<InodeId, CacheCounts.Builder> counts) {
+    caches.forEach(
+        (top, cache) ->
+            counts
+                .apply(top)
+                .setDiskPieces(cache.known.count())
+                .setDiskBytes(cache.known.bytes())
+                .setDiskReadBytes(cache.readBytes.sum()));
+  }
+
+  private synchronized RecentFile recent(InodeId file) {
+    RecentFile found = recent.computeIfAbsent(file, key -> new RecentFile());
+    if (recent.size() > MOST_RECENT_FILES) {
+      recent.remove(recent.keySet().iterator().next());
+    }
+    return found;
+  }
+
+  /** The piece of one read. */
+  private final class Piece {
+    final Attributes file;
+    final int index;
+    final int length;
+    final long since;
+    final OfCache cache;
+    final RecentFile state;
+    final PieceKey key;
+
+    /** Whether the key has the file's sample, so that pieces of two versions are never joined. */
+    final boolean sampled;
+
+    Piece(Attributes file, int index, long since) throws InterruptedException {
+      Place place = origins.placeOf(file.inode());
+      this.file = file;
+      this.index = index;
+      this.length = CachedCopy.lengthOf(file, index);
+      this.since = since;
+      this.state = recent(file.inode());
+      this.cache =
+          caches.computeIfAbsent(
+              place.cache(),
+              top -> new OfCache(environment.timeOfDay(), new KnownPieces(), new LongAdder()));
+      this.sampled = length < file.size() && !place.bucket();
+      String version =
+          file.size() + " " + file.mtime() + " " + file.btime() + " " + (sampled ? confirm() : 0);
+      this.key = new PieceKey(place.origin(), place.path(), index, version);
+    }
+
+    /** Fails as a read of the origin would. Returns the file's sample. */
+    private long confirm() throws InterruptedException {
+      state.asking.lockInterruptibly();
+      try {
+        Long sample = state.sample;
+        if (sample == null) {
+          sample = origins.identify(file, Duration.ofNanos(environment.nanos() - since));
+          state.sample = sample;
+        }
+        return sample;
+      } finally {
+        state.asking.unlock();
+      }
+    }
+
+    boolean read(Range range, long address) throws InterruptedException {
+      boolean known = cache.known.has(file.inode(), index);
+      int offset = (int) (range.offset() - CachedCopy.startOf(index));
+      Outcome outcome = disk.read(key, new DiskCache.Part(length, offset, range.length()), address, known);
+      boolean read = outcome == Outcome.READ || outcome == Outcome.QUEUED;
+      if (read && !known) {
+        long unused = confirm();
+      }
+      if (outcome == Outcome.ABSENT && known) {
+        disk.onLost();
+      }
+      if (outcome == Outcome.READ || outcome == Outcome.ABSENT) {
+        cache.known.set(file.inode(), index, length, read);
+      }
+      cache.readBytes.add(read ? range.length() : 0);
+      return read;
+    }
+
+    /** As in {@link PieceAdmission}: the first read of a large file may be all, if it is short. */
+    boolean isPeek(Range range) {
+      boolean first = !state.missed;
+      state.missed = true;
+      return first && !file.isSmall() && range.length() < PieceAdmission.STREAMED_BYTES;
+    }
+
+    void load(long until, long address, ObjLongConsumer<Range> origin) {
+      long start = CachedCopy.startOf(index);
+      origin.accept(new Range(start, length, Math.max(until, start + length)), address);
+      if (!sampled) {
+        state.sample = 0L;
+      }
+      var unused =
+          disk.write(key, address, length, cache.began)
+              .thenAccept(stored -> cache.known.set(file.inode(), index, length, stored));
+    }
+
+    /** Loads the whole piece for a part of it. */
+    boolean loadFor(Range range, long address, ObjLongConsumer<Range> origin)
+        throws InterruptedException {
+      CompletableFuture<Void> own = new CompletableFuture<>();
+      CompletableFuture<Void> other = loading.putIfAbsent(key, own);
+      if (other != null) {
+        environment.await(other);
+        return read(range, address);
+      }
+      long whole = 0;
+      try {
+        whole = Memory.allocate(length);
+        load(range.until(), whole, origin);
+        Memory.copy(whole + range.offset() - CachedCopy.startOf(index), address, range.length());
+        return true;
+      } finally {
+        Memory.free(whole);
+        loading.remove(key);
+        own.complete(null);
+      }
+    }
+  }
+}

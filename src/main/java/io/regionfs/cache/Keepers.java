@@ -1,0 +1,184 @@
+package io.regionfs.cache;
+
+import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.data.Origins;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import java.util.Comparator;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses the keepers of the files of caches, by rendezvous hashing. Normally that takes the
+ * numbers of inodes and nodes, and each host gets files in proportion to its memory.
+ *
+ * <p>A cache that was added at a host with a disk uses only what the next job has too: the file's
+ * path and size, and the hosts' names. Older hosts do not know that formula, and hosts that
+ * disagree would wait for each other. So it is not used while such a host lends memory. Safe for use
+ * by many threads.
+ */
+final class Keepers {
+  /** Of a file that is spread: so many that the hosts get even shares. */
+  private static final long SPANS = 4096;
+
+  private static final long SPREAD = 0x9E3779B97F4A7C15L; // 2^64 / golden ratio
+
+  /** Larger files are spread if keepers follow the path. */
+  private static final long MOST_WHOLE_BYTES = 256 << 20;
+
+  private static final Pattern OLDER_RELEASE = Pattern.compile("0\\.[0-8]\\..*");
+  private static final int REMEMBERED = 4096;
+
+  private final CacheHost host;
+  private final FetchQueues queues;
+  private final AtomicReferenceArray<@Nullable Hashed> recent =
+      new AtomicReferenceArray<>(REMEMBERED);
+  private volatile Examined examined = new Examined(List.of(), false);
+
+  private record Hashed(InodeId file, long pathHash) {}
+
+  private record Examined(List<ClusterNode> hosts, boolean hasOlder) {}
+
+  Keepers(CacheHost host, FetchQueues queues) {
+    this.host = host;
+    this.queues = queues;
+  }
+
+  /** 0 unless the file's cache was added with a disk. May wait for the metadata service. */
+  long pathHashOf(Attributes file) {
+    CachedCopy copy = host.cached().find(file.inode());
+    if (copy != null) {
+      return copy.pathHash();
+    }
+    int slot = Math.floorMod(file.inode().value(), REMEMBERED);
+    Hashed known = recent.get(slot);
+    if (known == null || !known.file.equals(file.inode())) {
+      known = new Hashed(file.inode(), lookUp(file.inode()));
+      recent.set(slot, known);
+    }
+    return known.pathHash;
+  }
+
+  private long lookUp(InodeId file) {
+    try {
+      Origins.Place place = host.origins().placeOf(file);
+      return place.keepersByPath() ? hash(place.path()) | 1 : 0;
+    } catch (FsException e) {
+      if (e.errno() != Errno.ESTALE) {
+        throw e;
+      }
+      return 0; // nobody loads a removed file
+    }
+  }
+
+  /** FNV-1a. The pieces on disks depend on it, so it must not change. */
+  private static long hash(String text) {
+    long hash = 0xCBF29CE484222325L;
+    for (int i = 0; i < text.length(); i++) {
+      hash = (hash ^ text.charAt(i)) * 0x100000001B3L;
+    }
+    return hash;
+  }
+
+  boolean followPath(Attributes file) {
+    return pathHashOf(file) != 0 && !hasOlderHost();
+  }
+
+  @SuppressWarnings("ReferenceEquality") // a new listing is another object
+  private boolean hasOlderHost() {
+    List<ClusterNode> hosts = host.metadata().steadyNodes();
+    Examined last = examined;
+    if (last.hosts != hosts) {
+      last =
+          new Examined(
+              hosts,
+              hosts.stream()
+                  .anyMatch(one -> one.isLender() && OLDER_RELEASE.matcher(one.version()).matches()));
+      examined = last;
+    }
+    return last.hasOlder;
+  }
+
+  /**
+   * Whether a file is too large for its keeper, so that each span of it has a keeper of its own.
+   */
+  boolean isSpread(Attributes file) {
+    if (!file.hasOrigin() || file.size() <= CachedCopy.PIECE_BYTES) {
+      return false;
+    }
+    if (followPath(file)) {
+      return file.size() > MOST_WHOLE_BYTES;
+    }
+    ClusterNode keeper = bestFor(file.inode().value(), false);
+    return keeper != null && keeper.capacityBytes() > 0 && file.size() > keeper.capacityBytes();
+  }
+
+  /** The host that loads a piece of a file from its origin. A batch has one keeper. */
+  NodeId of(Attributes file, int piece) {
+    long span =
+        piece > 0 && isSpread(file)
+            ? queues.of(file).batchStart(piece) * SPANS / CachedCopy.piecesOf(file)
+            : 0;
+    return of(file.inode(), pathHashOf(file), span);
+  }
+
+  /** That of the first piece. Does not wait, also if the copy is evicted. */
+  NodeId of(CachedCopy copy) {
+    return of(copy.inode(), copy.pathHash(), 0);
+  }
+
+  private NodeId of(InodeId file, long pathHash, long span) {
+    boolean byPath = pathHash != 0 && !hasOlderHost();
+    ClusterNode keeper = bestFor((byPath ? pathHash : file.value()) + span * SPREAD, byPath);
+    return keeper == null ? host.self() : keeper.id();
+  }
+
+  private @Nullable ClusterNode bestFor(long key, boolean byName) {
+    ClusterNode keeper = null;
+    double best = Double.NEGATIVE_INFINITY;
+    for (ClusterNode one : host.metadata().steadyNodes()) {
+      double rank = byName ? rankByName(key, one) : weightedRank(key, one);
+      if (one.isLender()
+          && (rank > best
+              || (rank == best && keeper != null && rank(key, one.id()) > rank(key, keeper.id())))) {
+        keeper = one;
+        best = rank;
+      }
+    }
+    return keeper;
+  }
+
+  /**
+   * The hosts that may hold a file for which its keeper and this host have no room, the best first.
+   */
+  List<NodeId> spares(Attributes file) {
+    NodeId keeper = of(file, 0);
+    return host.metadata().steadyNodes().stream()
+        .filter(ClusterNode::isLender)
+        .sorted(Comparator.comparingDouble(one -> -weightedRank(file.inode().value(), one)))
+        .map(ClusterNode::id)
+        .filter(one -> !one.equals(keeper) && !one.equals(host.self()))
+        .toList();
+  }
+
+  private static double rankByName(long key, ClusterNode host) {
+    return new SplittableRandom(key * SPREAD + hash(host.name())).nextDouble()
+        - (host.drained() ? 1 : 0);
+  }
+
+  private static double weightedRank(long key, ClusterNode host) {
+    double uniform = (rank(key, host.id()) >>> 11) * 0x1.0p-53;
+    return (host.capacityBytes() + 1) / -Math.log(uniform);
+  }
+
+  static long rank(long key, NodeId host) {
+    return new SplittableRandom(key * SPREAD + host.value()).nextLong();
+  }
+}

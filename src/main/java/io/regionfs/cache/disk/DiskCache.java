@@ -1,0 +1,273 @@
+package io.regionfs.cache.disk;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.cache.disk.DiskTroubles.Kind;
+import io.regionfs.cache.disk.PieceStore.Found;
+import io.regionfs.posix.Memory;
+import io.regionfs.threads.Environment;
+import io.regionfs.threads.Workers;
+import java.io.IOException;
+import java.nio.file.FileSystemException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * Uses a {@link PieceStore} in threads of its own, so that it can only cost speed. A write is
+ * queued, or dropped if the disk is behind. A read is given up after {@link #PATIENCE}. Safe for
+ * use by many threads.
+ */
+public final class DiskCache implements AutoCloseable {
+  private static final Duration PATIENCE = Duration.ofSeconds(2);
+  private static final Duration CLOSING = Duration.ofSeconds(5);
+  private static final int READERS = 32;
+  private static final int WRITERS = 4;
+  private static final long MOST_QUEUED_BYTES = 64 << 20;
+  private static final long HUNG_NANOS = Duration.ofSeconds(10).toNanos();
+
+  /** After a wait in vain, the disk is left alone for so many times as long. */
+  private static final int PAUSE_FACTOR = 20;
+
+  private static final long LONGEST_PAUSE_NANOS = Duration.ofSeconds(30).toNanos();
+
+  /** A miss counts as such a wait if it takes this long, and follows a few others. */
+  private static final long SLOW_MISS_NANOS = Duration.ofMillis(5).toNanos();
+
+  private static final int FEW_MISSES = 4;
+
+  /** What became of a read. */
+  public enum Outcome {
+    READ,
+    /** It was read, but is not on the disk yet. */
+    QUEUED,
+    ABSENT,
+    /** The disk was not asked, or has failed. */
+    UNKNOWN
+  }
+
+  /** A range of a piece of this size. */
+  public record Part(int pieceBytes, int offset, int length) {}
+
+  private record Queued(PieceBuffer piece, long sinceNanos) {}
+
+  private final Environment environment;
+  private final PieceStore store;
+  private final DiskTroubles troubles;
+  private final Workers readers;
+  private final Workers writers;
+  private final AtomicInteger overdue = new AtomicInteger();
+  private final AtomicInteger missesInARow = new AtomicInteger();
+  private volatile long readsPausedUntil;
+  private volatile long guessesPausedUntil;
+  private volatile long refusingUntil;
+
+  /** The oldest first. Reads find them here. */
+  @GuardedBy("this")
+  private final Map<PieceKey, Queued> queued = new LinkedHashMap<>();
+
+  @GuardedBy("this")
+  private long queuedBytes;
+
+  @GuardedBy("this")
+  private CompletableFuture<?> written = CompletableFuture.completedFuture(null);
+
+  public DiskCache(Environment environment, PieceStore store) {
+    this.environment = environment;
+    this.store = store;
+    this.troubles = new DiskTroubles(environment, store.directory());
+    this.readers = new Workers(environment, "disk-read", READERS);
+    this.writers = new Workers(environment, "disk-write", WRITERS);
+    this.readsPausedUntil = environment.nanos();
+    this.guessesPausedUntil = readsPausedUntil;
+    this.refusingUntil = readsPausedUntil;
+  }
+
+  /**
+   * Nothing writes to the address after this call.
+   *
+   * @param expected whether the piece was there before
+   */
+  public Outcome read(PieceKey key, Part part, long address, boolean expected) throws InterruptedException {
+    if (readQueued(key, part, address)) {
+      return Outcome.QUEUED;
+    }
+    long start = environment.nanos();
+    if (!isAnswering() || (!expected && start - guessesPausedUntil < 0)) {
+      return Outcome.UNKNOWN;
+    }
+    PieceBuffer buffer = new PieceBuffer(part.pieceBytes, part.offset, part.length);
+    CompletableFuture<Outcome> reading = begin(key, buffer);
+    try {
+      if (!environment.await(reading, PATIENCE)) {
+        onOverdue(reading, start);
+        return Outcome.UNKNOWN;
+      }
+      Outcome outcome = reading.getNow(Outcome.UNKNOWN);
+      if (outcome == Outcome.READ) {
+        Memory.copy(buffer.addressOf(part.offset), address, part.length);
+      }
+      return outcome;
+    } finally {
+      var unused = reading.whenComplete((done, failure) -> buffer.close());
+    }
+  }
+
+  private synchronized boolean readQueued(PieceKey key, Part part, long address) {
+    Queued waiting = queued.get(key);
+    if (waiting != null) {
+      Memory.copy(waiting.piece.addressOf(part.offset), address, part.length);
+    }
+    return waiting != null;
+  }
+
+  private boolean isAnswering() {
+    return overdue.get() == 0 && environment.nanos() - readsPausedUntil >= 0;
+  }
+
+  private CompletableFuture<Outcome> begin(PieceKey key, PieceBuffer buffer) {
+    try {
+      return CompletableFuture.supplyAsync(() -> readNow(key, buffer), readers);
+    } catch (RejectedExecutionException | OutOfMemoryError e) { // closed, or no thread can start
+      return CompletableFuture.completedFuture(Outcome.UNKNOWN);
+    }
+  }
+
+  private Outcome readNow(PieceKey key, PieceBuffer buffer) {
+    long start = environment.nanos();
+    Outcome outcome = Outcome.UNKNOWN;
+    try {
+      Found found = store.read(key, buffer);
+      if (found == Found.PIECE) {
+        missesInARow.set(0);
+        return Outcome.READ;
+      } else if (found == Found.DAMAGE) {
+        troubles.on(Kind.DAMAGED, "");
+      } else {
+        outcome = Outcome.ABSENT;
+      }
+    } catch (IOException e) {
+      onFailure(e);
+    }
+    if (missesInARow.updateAndGet(misses -> Math.min(FEW_MISSES, misses + 1)) == FEW_MISSES
+        && environment.nanos() - start > SLOW_MISS_NANOS) {
+      guessesPausedUntil = endOfPause(start);
+    }
+    return outcome;
+  }
+
+  private void onOverdue(CompletableFuture<?> reading, long start) {
+    troubles.on(Kind.SLOW, "");
+    overdue.incrementAndGet();
+    var unused =
+        reading.whenComplete(
+            (done, failure) -> {
+              readsPausedUntil = endOfPause(start);
+              overdue.decrementAndGet();
+            });
+  }
+
+  private long endOfPause(long waitedSince) {
+    long now = environment.nanos();
+    return now + Math.min(LONGEST_PAUSE_NANOS, PAUSE_FACTOR * (now - waitedSince));
+  }
+
+  private void onFailure(IOException e) {
+    boolean bare = e instanceof FileSystemException refused && refused.getReason() == null;
+    troubles.on(Kind.FAILED, (bare ? "cannot make " : "") + e.getMessage());
+  }
+
+  /** A piece that was there is absent. */
+  public void onLost() {
+    troubles.on(Kind.CLEANED, "");
+  }
+
+  /** Whether a further piece would probably be kept, and could be read again. */
+  public synchronized boolean isTaking() {
+    return queuedBytes < MOST_QUEUED_BYTES / 2
+        && environment.nanos() - refusingUntil >= 0
+        && isAnswering();
+  }
+
+  /**
+   * Copies a whole piece, and has it written later. Completes with whether it is on the disk.
+   *
+   * @param since as in {@link PieceStore#write}
+   */
+  public CompletableFuture<Boolean> write(PieceKey key, long address, int length, Instant since) {
+    PieceBuffer piece = new PieceBuffer(length, 0, length);
+    Memory.copy(address, piece.addressOf(0), length);
+    if (!enqueue(key, piece)) {
+      piece.close();
+      return CompletableFuture.completedFuture(false);
+    }
+    CompletableFuture<Boolean> stored;
+    try {
+      stored = CompletableFuture.supplyAsync(() -> writeNow(key, piece, since), writers);
+    } catch (RejectedExecutionException | OutOfMemoryError e) { // closed, or no thread can start
+      stored = CompletableFuture.completedFuture(false);
+    }
+    return stored.whenComplete((done, failure) -> dequeue(key, piece));
+  }
+
+  private synchronized boolean enqueue(PieceKey key, PieceBuffer piece) {
+    if (queuedBytes + piece.bytes() > MOST_QUEUED_BYTES) {
+      troubles.on(Kind.SLOW, "");
+      return false;
+    }
+    if (queued.putIfAbsent(key, new Queued(piece, environment.nanos())) != null) {
+      return false;
+    }
+    written = queuedBytes == 0 ? new CompletableFuture<>() : written;
+    queuedBytes += piece.bytes();
+    return true;
+  }
+
+  private synchronized void dequeue(PieceKey key, PieceBuffer piece) {
+    queued.remove(key);
+    queuedBytes -= piece.bytes();
+    piece.close();
+    if (queuedBytes == 0) {
+      written.complete(null);
+    }
+  }
+
+  private boolean writeNow(PieceKey key, PieceBuffer piece, Instant since) {
+    boolean stored = false;
+    try {
+      stored = store.write(key, piece, since);
+      if (!stored) {
+        troubles.on(Kind.FULL, "");
+      }
+    } catch (IOException e) {
+      onFailure(e);
+    }
+    refusingUntil = environment.nanos() + (stored ? 0 : LONGEST_PAUSE_NANOS);
+    return stored;
+  }
+
+  /** For {@code status}; empty: there is none. */
+  public synchronized String trouble() {
+    long now = environment.nanos();
+    if (overdue.get() > 0
+        || queued.values().stream().limit(1).anyMatch(one -> now - one.sinceNanos > HUNG_NANOS)) {
+      troubles.on(Kind.SLOW, "");
+    }
+    return troubles.text();
+  }
+
+  private synchronized CompletableFuture<?> written() {
+    return written;
+  }
+
+  /** Waits a little for the queued pieces, which the next job wants. */
+  @Override
+  public void close() {
+    boolean unused = environment.awaitUninterruptibly(written(), CLOSING.toNanos());
+    readers.close();
+    writers.close();
+  }
+}

@@ -1,0 +1,207 @@
+package io.regionfs.cache.disk;
+
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.FilesystemStat;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.MountTable;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.Processes;
+import io.regionfs.posix.SystemCallException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The private directory of this user's pieces, below the one that the user has named. Each
+ * operation opens it anew, because a cleaner may remove it, and another user may then take its
+ * name. Any call may block for ever.
+ */
+public final class DiskDirectory implements AutoCloseable {
+  static final int SUBDIRECTORIES = 256;
+  static final String USAGE = "usage.regionfs";
+
+  private static final int AS_DIRECTORY = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
+  private static final int ENOTEMPTY = 39;
+  private static final Pattern IN_MEMORY = Pattern.compile("(dev)?tmpfs|ramfs|hugetlbfs");
+  private static final Pattern OF_NETWORK =
+      Pattern.compile(
+          "(nfs4?|cifs|smb3|lustre|ceph|gpfs|beegfs|wekafs|panfs|afs|9p|virtiofs) .*|fuse\\S* .*:.*"
+              + "|fuse\\.(sshfs|rclone|s3fs|gcsfuse|juicefs|glusterfs|ceph-fuse|daos) .*");
+
+  final int descriptor;
+
+  /** What {@link #clear} has removed. */
+  public record Cleared(long pieces, long bytes) {}
+
+  private DiskDirectory(int descriptor) {
+    this.descriptor = descriptor;
+  }
+
+  private static Path below(Path named) {
+    return named.resolve("regionfs-cache-" + Integer.toUnsignedString(Processes.ownUser()));
+  }
+
+  /** Null if there is none. */
+  static @Nullable DiskDirectory openIfThere(Path named) throws IOException {
+    int descriptor = open(FilesAt.AT_FDCWD, NativeText.of(below(named)), AS_DIRECTORY);
+    if (descriptor < 0) {
+      return null;
+    }
+    DiskDirectory directory = new DiskDirectory(descriptor);
+    try {
+      FileStat stat = FilesAt.stat(descriptor, "");
+      if (stat.uid() != Processes.ownUser()) {
+        throw new IOException(below(named) + " belongs to another user");
+      }
+      if ((stat.mode() & 077) != 0) {
+        FilesAt.setMode(descriptor, ".", 0700);
+      }
+      return directory;
+    } catch (IOException e) {
+      directory.close();
+      throw e;
+    }
+  }
+
+  static DiskDirectory make(Path named) throws IOException {
+    DiskDirectory found = openIfThere(named);
+    if (found == null) {
+      Files.createDirectories(
+          below(named),
+          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+      found = openIfThere(named);
+    }
+    if (found == null) {
+      throw new IOException("it is being removed");
+    }
+    return found;
+  }
+
+  /** Returns -1 if there is no such file. */
+  static int open(int directory, String path, int flags) throws SystemCallException {
+    try {
+      return FilesAt.open(directory, path, flags, 0);
+    } catch (SystemCallException e) {
+      if (e.errno() != FilesAt.ENOENT) {
+        throw e;
+      }
+      return -1;
+    }
+  }
+
+  /** Why the filesystem of a directory, which need not exist, is no disk of this host. */
+  public static Optional<String> refusal(Path named, MountTable mounts) throws IOException {
+    return mounts.above(nearest(named)).map(DiskDirectory::refusal);
+  }
+
+  private static @Nullable String refusal(MountTable.Mount mount) {
+    if (mount.isRegionFs() || IN_MEMORY.matcher(mount.type()).matches()) {
+      return "is on %s, whose files take the memory that the disk is to spare"
+          .formatted(mount.isRegionFs() ? "RegionFS" : "a " + mount.type());
+    }
+    return OF_NETWORK.matcher(mount.type() + " " + mount.source()).matches()
+        ? "is on a network filesystem (%s), so each epoch would load a server again"
+            .formatted(mount.type())
+        : null;
+  }
+
+  private static Path nearest(Path named) throws IOException {
+    return Files.exists(named)
+        ? named.toRealPath()
+        : nearest(Objects.requireNonNull(named.getParent()));
+  }
+
+  /** The free bytes there. Fails if this user could keep no pieces there. Changes nothing. */
+  public static long examine(Path named) throws IOException {
+    Path nearest = nearest(below(named));
+    try (DiskDirectory own = openIfThere(named);
+        DiskDirectory above = new DiskDirectory(FilesAt.openDirectory(NativeText.of(nearest)))) {
+      if (!Files.isWritable(nearest)) {
+        throw new IOException("you may not write in " + nearest);
+      }
+      return FilesystemStat.of((own != null ? own : above).descriptor).availableBytes();
+    }
+  }
+
+  static String subdirectory(int number) {
+    return HexFormat.of().toHexDigits((byte) number);
+  }
+
+  /** The files in a subdirectory that carry the mark, by their paths from this directory. */
+  Map<String, FileStat> pieces(int number) throws IOException {
+    Map<String, FileStat> found = new TreeMap<>();
+    FileStat type = FilesAt.statIfThere(descriptor, subdirectory(number));
+    int directory =
+        type != null && type.isDirectory()
+            ? open(descriptor, subdirectory(number), AS_DIRECTORY)
+            : -1;
+    if (directory < 0) {
+      return found;
+    }
+    try {
+      for (FilesAt.Entry entry : FilesAt.list(directory)) {
+        FileStat stat =
+            PieceKey.FILE_NAME.matcher(entry.name()).matches()
+                ? FilesAt.statIfThere(directory, entry.name())
+                : null;
+        if (stat != null && stat.isFile()) {
+          found.put(subdirectory(number) + "/" + entry.name(), stat);
+        }
+      }
+      return found;
+    } finally {
+      LibC.INSTANCE.close(directory);
+    }
+  }
+
+  void remove(String file) throws SystemCallException {
+    remove(descriptor, file, false);
+  }
+
+  /** What is gone, or has foreign files, is left alone. */
+  private static void remove(int directory, String path, boolean isDirectory)
+      throws SystemCallException {
+    try {
+      FilesAt.remove(directory, path, isDirectory);
+    } catch (SystemCallException e) {
+      if (e.errno() != FilesAt.ENOENT && e.errno() != ENOTEMPTY && e.errno() != FilesAt.ENOTDIR) {
+        throw e;
+      }
+    }
+  }
+
+  /** Removes all pieces of this user, also while nodes use them. Other files stay. */
+  public static Cleared clear(Path named) throws IOException {
+    long pieces = 0;
+    long bytes = 0;
+    try (DiskDirectory directory = openIfThere(named)) {
+      if (directory != null) {
+        for (int number = 0; number < SUBDIRECTORIES; number++) {
+          for (Map.Entry<String, FileStat> piece : directory.pieces(number).entrySet()) {
+            directory.remove(piece.getKey());
+            pieces++;
+            bytes += piece.getValue().size();
+          }
+          remove(directory.descriptor, subdirectory(number), true);
+        }
+        directory.remove(USAGE);
+        remove(FilesAt.AT_FDCWD, NativeText.of(below(named)), true);
+      }
+    }
+    return new Cleared(pieces, bytes);
+  }
+
+  @Override
+  public void close() {
+    LibC.INSTANCE.close(descriptor);
+  }
+}

@@ -1,0 +1,73 @@
+package io.regionfs.cache.disk;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.threads.Environment;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** What has lately been wrong with a disk. Each kind is told once. Safe for use by many threads. */
+final class DiskTroubles {
+  private static final Logger LOG = LoggerFactory.getLogger(DiskTroubles.class);
+  private static final long SHOWN_NANOS = Duration.ofMinutes(10).toNanos();
+
+  enum Kind {
+    FULL("is full", "raise --disk-cache-size, or free space on that disk"),
+    SLOW("is too slow or hangs", "check the disk's load and health"),
+    CLEANED("has lost pieces", "keep cleaners away from it, and give jobs that share it more room"),
+    DAMAGED("had damaged pieces", "check the disk, unless the host has lost power"),
+    FAILED("fails", "check the directory and its disk");
+
+    private final String text;
+    private final String cure;
+
+    Kind(String text, String cure) {
+      this.text = text;
+      this.cure = cure;
+    }
+  }
+
+  private record Last(String text, long nanos) {}
+
+  private final Environment environment;
+  private final Path directory;
+
+  @GuardedBy("this")
+  private final Map<Kind, Last> lasts = new EnumMap<>(Kind.class);
+
+  DiskTroubles(Environment environment, Path directory) {
+    this.environment = environment;
+    this.directory = directory;
+  }
+
+  /**
+   * @param detail may be empty
+   */
+  synchronized void on(Kind kind, String detail) {
+    String text = kind.text + (detail.isEmpty() ? "" : " (" + detail + ")");
+    Last before = lasts.put(kind, new Last(text, environment.nanos()));
+    if (before == null || isOld(before)) {
+      LOG.warn("The disk cache {} {}: {}", directory, text, kind.cure);
+    }
+  }
+
+  private boolean isOld(Last last) {
+    return environment.nanos() - last.nanos > SHOWN_NANOS;
+  }
+
+  /** Empty if there is nothing to tell. */
+  synchronized String text() {
+    lasts.values().removeIf(this::isOld);
+    return lasts.isEmpty()
+        ? ""
+        : "the disk cache %s %s, so more is read from the origin: %s"
+            .formatted(
+                directory,
+                lasts.values().stream().map(Last::text).collect(Collectors.joining(" and ")),
+                lasts.keySet().stream().map(kind -> kind.cure).collect(Collectors.joining("; ")));
+  }
+}

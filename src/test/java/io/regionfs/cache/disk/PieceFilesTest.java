@@ -1,0 +1,154 @@
+package io.regionfs.cache.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.cache.disk.PieceStore.Found;
+import io.regionfs.posix.Memory;
+import io.regionfs.posix.MountTable;
+import io.regionfs.threads.SystemEnvironment;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class PieceFilesTest {
+  private static final int BYTES = 200_000;
+  private static final int FILE_BYTES = 50 * 4096;
+
+  private final Path directory;
+  private final Instant began = Instant.now().minusSeconds(1);
+  private final byte[] bytes = new byte[BYTES];
+
+  PieceFilesTest(@TempDir Path directory) {
+    this.directory = directory;
+    new Random(1).nextBytes(bytes);
+  }
+
+  private PieceFiles open(int pieces) throws IOException {
+    return new PieceFiles(SystemEnvironment.ofProcess(), new DiskOptions(directory, (long) pieces * FILE_BYTES));
+  }
+
+  private static PieceKey key(int file) {
+    return new PieceKey("origin", "f" + file, 0, "1");
+  }
+
+  private boolean write(PieceFiles store, PieceKey key) {
+    try (PieceBuffer piece = new PieceBuffer(BYTES, 0, BYTES)) {
+      Memory.put(piece.addressOf(0), bytes, 0, BYTES);
+      return store.write(key, piece, began);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private Found read(PieceFiles store, PieceKey key, int offset, int length) throws IOException {
+    try (PieceBuffer range = new PieceBuffer(BYTES, offset, length)) {
+      Found found = store.read(key, range);
+      if (found == Found.PIECE) {
+        assertThat(Memory.bytes(range.addressOf(offset), length))
+            .isEqualTo(Arrays.copyOfRange(bytes, offset, offset + length));
+      }
+      return found;
+    }
+  }
+
+  private List<Path> pieces() throws IOException {
+    try (Stream<Path> all = Files.walk(directory)) {
+      return all.filter(file -> file.toFile().length() == FILE_BYTES).toList();
+    }
+  }
+
+  @Test
+  void aRangeIsFoundOnlyUnderItsKeyAndWithItsChecksums() throws IOException {
+    PieceFiles store = open(4);
+    assertThat(write(store, key(0))).isTrue();
+    for (PieceKey other :
+        List.of(
+            key(1),
+            new PieceKey("other", "f0", 0, "1"),
+            new PieceKey("origin", "f0", 1, "1"),
+            new PieceKey("origin", "f0", 0, "2"))) {
+      assertThat(read(store, other, 0, BYTES)).isEqualTo(Found.NOTHING);
+    }
+    Path file = pieces().get(0);
+    byte[] stored = Files.readAllBytes(file);
+    stored[4096 + 70_000] ^= 1;
+    Files.write(file, stored);
+    assertThat(read(store, key(0), 0, BYTES)).isEqualTo(Found.DAMAGE);
+    assertThat(read(store, key(0), 65_535, 2)).isEqualTo(Found.DAMAGE);
+    assertThat(read(store, key(0), 1, 65_535)).isEqualTo(Found.PIECE);
+    assertThat(read(store, key(0), 140_000, 60_000)).isEqualTo(Found.PIECE);
+  }
+
+  @Test
+  void twoJobsKeepOneLimitAlsoAfterItsCountIsLost() throws IOException {
+    List<PieceFiles> jobs = List.of(open(10), open(10));
+    assertThat(IntStream.range(0, 40).parallel().filter(i -> write(jobs.get(i % 2), key(i))))
+        .hasSize(10);
+    Files.write(pieces().get(0).getParent().resolveSibling(DiskDirectory.USAGE), new byte[4000]);
+    assertThat(write(open(10), key(40))).isFalse();
+    assertThat(pieces()).hasSize(10);
+  }
+
+  @Test
+  void aPieceGivesWayToItsOwnOriginAfterADayWithoutUse() throws IOException {
+    assertThat(write(open(2), key(0)) && write(open(2), key(1))).isTrue();
+    for (Path piece : pieces()) {
+      Files.setLastModifiedTime(piece, FileTime.from(began.minus(Duration.ofHours(25))));
+    }
+    PieceFiles store = open(2);
+    assertThat(read(store, key(0), 0, 1)).isEqualTo(Found.PIECE);
+    assertThat(write(store, key(2))).isTrue();
+    assertThat(write(store, key(3))).isFalse();
+    assertThat(read(store, key(0), 0, 1)).isEqualTo(Found.PIECE);
+    assertThat(read(store, key(1), 0, 1)).isEqualTo(Found.NOTHING);
+  }
+
+  @Test
+  void theDirectoryIsPrivateAndClearingItLeavesForeignFiles() throws IOException {
+    assertThat(write(open(4), key(0)) && write(open(4), key(1))).isTrue();
+    Path own = pieces().get(0).getParent().getParent();
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(own)))
+        .isEqualTo("rwx------");
+    Path foreign = Files.writeString(pieces().get(0).resolveSibling("notes"), "mine");
+
+    assertThat(DiskDirectory.clear(directory))
+        .isEqualTo(new DiskDirectory.Cleared(2, 2 * FILE_BYTES));
+    assertThat(foreign).hasContent("mine");
+    Files.delete(foreign);
+    assertThat(DiskDirectory.clear(directory).pieces()).isZero();
+    assertThat(directory).isEmptyDirectory();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "tmpfs, tmpfs, memory",
+    "nfs4, server:/home, network",
+    "lustre, 10.0.0.1@o2ib:/scratch, network",
+    "fuse, mfs#master:9421, network",
+    "xfs, /dev/nvme0n1, "
+  })
+  void onlyADiskOfThisHostIsAccepted(String type, String source, String reason) throws IOException {
+    MountTable mounts =
+        new MountTable(List.of(new MountTable.Mount("0:1", Path.of("/"), type, source, "")));
+    var refusal = DiskDirectory.refusal(directory.resolve("not/yet"), mounts);
+    if (reason == null) {
+      assertThat(refusal).isEmpty();
+    } else {
+      assertThat(refusal.orElseThrow()).contains(reason, type);
+    }
+  }
+}

@@ -1,0 +1,281 @@
+package io.regionfs.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.admin.CacheMessages;
+import io.regionfs.bucket.BucketException;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.simulation.NodeHost;
+import io.regionfs.simulation.SimulatedBucket;
+import io.regionfs.simulation.SimulatedCluster;
+import io.regionfs.simulation.SimulatedDisk;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Jobs on two simulated hosts with disks, whose data sets exceed their memory. */
+@Tag("slow")
+class KeeperDiskTest {
+  private static final int MIB = 1 << 20;
+  private static final int SAMPLE = 323_000;
+
+  private final Random random = new Random(SimulatedCluster.SEED);
+  private final Map<String, byte[]> files = new TreeMap<>();
+  private final Path here;
+  private Path origin;
+  private boolean bucket;
+  private long diskBytes = 200 * MIB;
+  private int jobs;
+  private @Nullable Job last;
+
+  KeeperDiskTest(@TempDir Path here) throws IOException {
+    this.here = here.toRealPath();
+    this.origin = this.here.resolve("origin");
+  }
+
+  @AfterEach
+  void endJob() throws IOException {
+    if (last != null) {
+      last.cluster.close();
+    }
+    last = null;
+  }
+
+  private void write(int count, int size) {
+    for (int i = 0; i < count; i++) {
+      String name = size + "-" + i;
+      byte[] bytes = new byte[size];
+      for (int at = 0, length; bucket && at < size; at += length) {
+        length = Math.min(MIB, size - at);
+        SimulatedBucket.bytesOf(name, at, length).get(bytes, at, length);
+      }
+      files.put(name, bucket ? bytes : TestCache.write(origin.resolve(name), size, random.nextLong()));
+    }
+  }
+
+  private long bytes() {
+    return files.values().stream().mapToLong(file -> file.length).sum();
+  }
+
+  /** A later job has more memory, and other numbers of inodes. */
+  private final class Job {
+    final SimulatedCluster cluster;
+    final TestCache cache;
+
+    Job(long memory) throws IOException {
+      endJob();
+      cluster = new SimulatedCluster(SimulatedCluster.SEED + jobs, Duration.ZERO);
+      last = this;
+      cluster.pass(Duration.ofMinutes(3L * jobs));
+      cluster.useDisks(here.resolve("disks"), diskBytes);
+      cluster.addAll(1, memory);
+      cluster.addAll(1, memory + jobs * (memory / 2));
+      for (NodeHost host : cluster.nodes) {
+        cluster.eventually(
+            () ->
+                assertThat(host.metadata().recentNodes())
+                    .hasSize(2)
+                    .allMatch(node -> node.capacityBytes() > 0));
+      }
+      NodeHost first = cluster.nodes.get(0);
+      if (bucket) {
+        cluster.bucket.sizes.put("0-" + jobs, 0L);
+        files.forEach((name, bytes) -> cluster.bucket.sizes.put(name, (long) bytes.length));
+      } else {
+        TestCache.write(origin.resolve("0-" + jobs), 0, 0);
+      }
+      jobs++;
+      cache = bucket ? new TestCache(cluster, first) : new TestCache(cluster, first, origin);
+      assertThat(cache.refresh(first).failed()).isZero();
+    }
+
+    CacheMessages.Cache listed() {
+      return cache.listed(cluster.nodes.get(0));
+    }
+
+    /** Returns the share of the bytes that has come from the origin. */
+    double epoch() {
+      long before = listed().loadedBytes();
+      List<String> names = new ArrayList<>(files.keySet());
+      Collections.shuffle(names, random);
+      for (String name : names) {
+        CacheHosts.assertSame(
+            cache.read(cluster.nodes.get(random.nextInt(2)), name), files.getOrDefault(name, new byte[0]));
+      }
+      cluster.pass(Duration.ofMillis(200));
+      return (double) (listed().loadedBytes() - before) / bytes();
+    }
+
+    Duration timeOfEpoch() {
+      long start = cluster.environment().nanos();
+      double unused = epoch();
+      return Duration.ofNanos(cluster.environment().nanos() - start);
+    }
+
+    void eachDisk(Consumer<SimulatedDisk> action) {
+      cluster.nodes.forEach(host -> action.accept(host.disk()));
+    }
+
+    String trouble() {
+      return cluster.nodes.get(0).node().core().diskTrouble();
+    }
+  }
+
+  /** Hosts with 64 KiB have no memory for any piece. */
+  @ParameterizedTest
+  @CsvSource({
+    "false, 323000, 64, 2048",
+    "false, 10000000, 4, 4096",
+    "false, 323000, 16, 64",
+    "false, 1048576, 6, 64",
+    "false, 5000000, 4, 64",
+    "true, 323000, 64, 2048",
+    "true, 10000000, 4, 4096",
+    "true, 5000000, 4, 64"
+  })
+  void laterEpochsAndJobsLoadNothing(boolean bucket, int size, int count, long memoryKib)
+      throws IOException {
+    this.bucket = bucket;
+    write(count, size);
+    Job first = new Job(memoryKib << 10);
+    assertThat(first.epoch()).as("the first epoch").isBetween(1.0, 1.02);
+    assertThat(first.epoch()).as("the second epoch").isZero();
+    assertThat(first.listed().diskBytes()).isEqualTo(bytes());
+    assertThat(first.listed().diskReadBytes()).isGreaterThan(bytes() / 2);
+
+    Job second = new Job(memoryKib << 10);
+    assertThat(second.epoch()).as("the next job").isZero();
+    assertThat(second.listed().misses()).isZero();
+    assertThat(second.trouble()).isEmpty();
+  }
+
+  @Test
+  void aNewCacheAsksTheOriginOnceForEachFile() throws IOException {
+    bucket = true;
+    write(20, SAMPLE);
+    assertThat(new Job(MIB).epoch()).isEqualTo(1);
+
+    Job second = new Job(MIB);
+    second.cluster.bucket.failures = host -> Optional.of(BucketException.Kind.DENIED);
+    assertThatThrownBy(() -> second.cache.read(second.cluster.nodes.get(0), SAMPLE + "-0"))
+        .isInstanceOfSatisfying(FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EACCES));
+    second.cluster.bucket.failures = host -> Optional.empty();
+    second.cluster.bucket.gets.clear();
+    assertThat(second.epoch() + second.epoch()).isZero();
+    assertThat(second.cluster.bucket.gets).hasSize(20).allMatch(bytes -> bytes <= Long.BYTES);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {SAMPLE, 3 * MIB})
+  void aFileThatChangesBetweenJobsOrAfterTheImportIsLoadedAgain(int size) throws IOException {
+    write(4, size);
+    assertThat(new Job(4 * MIB).epoch()).isEqualTo(1);
+    write(1, size);
+    assertThat(new Job(4 * MIB).epoch()).isEqualTo(0.25);
+    Job third = new Job(4 * MIB);
+    write(2, size);
+    assertThat(third.epoch()).isEqualTo(0.5);
+    assertThat(third.cluster.nodes.stream().mapToLong(host -> host.disk().bytes()).sum())
+        .as("old versions are replaced")
+        .isLessThan(bytes() + size);
+  }
+
+  @Test
+  void aDataSetThatExceedsTheDisksKeepsAFixedPartUntilAnotherReplacesIt() throws IOException {
+    diskBytes = 5 * MIB;
+    write(64, SAMPLE);
+    Job first = new Job(MIB);
+    assertThat(first.epoch()).isEqualTo(1);
+    List<Path> kept = first.cluster.nodes.get(0).disk().files();
+    assertThat(first.epoch()).isLessThan(0.55);
+    assertThat(first.trouble()).contains("is full", "--disk-cache-size");
+    Job second = new Job(MIB);
+    assertThat(second.epoch()).isLessThan(0.55);
+    assertThat(second.cluster.nodes.get(0).disk().files()).isEqualTo(kept);
+
+    origin = here.resolve("other");
+    files.clear();
+    write(14, SAMPLE);
+    Job third = new Job(MIB);
+    assertThat(third.epoch()).isEqualTo(1);
+    assertThat(third.epoch()).isZero();
+    third.eachDisk(disk -> assertThat(disk.bytes()).isLessThan(diskBytes + 4096));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"damage, damaged", "clean, lost pieces", "fail, Input/output error", "hang, hangs"})
+  void aHurtDiskCostsOnlySpeedAndIsUsedAgain(String fault, String told) throws IOException {
+    write(24, SAMPLE);
+    write(2, 5 * MIB);
+    Job job = new Job(2 * MIB);
+    assertThat(job.epoch()).isEqualTo(1);
+    job.eachDisk(
+        disk -> {
+          switch (fault) {
+            case "damage" -> disk.damage(random);
+            case "clean" -> disk.clean();
+            case "fail" -> disk.fails = true;
+            default -> disk.hangs = true;
+          }
+        });
+    assertThat(job.timeOfEpoch()).isLessThan(Duration.ofSeconds(8));
+    assertThat(job.trouble()).containsOnlyOnce(told).containsOnlyOnce("the disk cache");
+
+    job.eachDisk(disk -> disk.hangs = disk.fails = false);
+    job.cluster.pass(Duration.ofMinutes(1));
+    double unused = job.epoch();
+    assertThat(job.epoch()).isZero();
+  }
+
+  @Test
+  void aSlowDiskDoesNotSlowTheFirstEpoch() throws IOException {
+    bucket = true;
+    write(200, 50_000);
+    Duration quick = new Job(MIB).timeOfEpoch();
+    Job slow = new Job(MIB);
+    slow.eachDisk(SimulatedDisk::clean);
+    slow.eachDisk(disk -> disk.delay = Duration.ofMillis(100));
+    assertThat(slow.timeOfEpoch()).isLessThan(quick.plus(quick.dividedBy(5)));
+  }
+
+  @Test
+  void shortReadsAtFullHostsLoadEachPieceOnceButAFooterLoadsNone() throws IOException {
+    write(1, 8 * MIB);
+    byte[] bytes = files.values().iterator().next();
+    Job job = new Job(64 << 10);
+    for (NodeHost host : job.cluster.nodes) {
+      try (OpenFile file = job.cache.open(host, 8 * MIB + "-0")) {
+        for (int i = 0; i < 100; i++) {
+          int offset = random.nextInt(bytes.length - 5000);
+          assertThat(CacheHosts.read(host, file, offset, 5000))
+              .isEqualTo(Arrays.copyOfRange(bytes, offset, offset + 5000));
+          if (i == 0 && host == job.cluster.nodes.get(0)) {
+            assertThat(job.listed().loadedBytes()).isEqualTo(5000);
+          }
+        }
+      }
+    }
+    assertThat(job.listed().loadedBytes()).isEqualTo(8 * MIB + 5000);
+  }
+}
