@@ -95,6 +95,7 @@ TRAINING_INPUTS = {"small": "The data set fits one host", "large": "The data set
 TRAINING_LINKS = {"50": "50 Mbit/s", "200": "200 Mbit/s", "unlimited": "unlimited"}
 TRAINING_CASES = [f"{inputs}_{link}" for inputs in TRAINING_INPUTS for link in TRAINING_LINKS]
 TRAINING_WAYS = {"direct": "directly on the server", "staged": "staged by hand", "regionfs": "under RegionFS"}
+TRAINING_DISK_WAYS = [*TRAINING_WAYS, "staged_requeued", "regionfs_requeued"]
 
 USES = {
     "checkpoint_write": "write a checkpoint",
@@ -151,6 +152,9 @@ SECTIONS = (
     *(Section(f"training_{case}", "A training job", dict.fromkeys(
         (f"training_{case}{row}" for row in ("", "_over_staged", "_reads", *(f"_{way}" for way in TRAINING_WAYS))), case))
       for case in TRAINING_CASES),
+    Section("training_disk_50", "A training job with a disk cache", dict.fromkeys(
+        (f"training_disk_50{row}" for row in ("", "_requeued", "_reads", *(f"_{way}" for way in TRAINING_DISK_WAYS))),
+        "disk_50")),
     Section("uses", "Checkpoints", {
         "uses_checkpoint_write_user_6.8_beside_c": "a user writes a checkpoint, rate vs. a minimal filesystem in C"}),
     Section("samples", "Samples of 110 KB and 323 KB, as a user of Linux 6.8", {

@@ -1,8 +1,9 @@
 """Stages a job by hand on one host, as well as a user without RegionFS can.
 
-usage: stage.py MIB INPUTS CHECKPOINTS COMMAND...
+usage: stage.py MIB|DISK INPUTS CHECKPOINTS COMMAND...
 
 Copies the last checkpoint and up to MIB of the inputs into /dev/shm, in parallel. The other inputs become symlinks.
+With the absolute path DISK, all inputs go into that directory instead, unless an earlier job has left them there.
 The command gets both directories as arguments. Its checkpoints are copied back while it runs.
 """
 
@@ -62,13 +63,17 @@ def copy_back(source: Path, target: Path, stored: dict[Path, int]) -> None:
 
 
 def main() -> None:
-    room, inputs, checkpoints = int(sys.argv[1]) << 20, Path(sys.argv[2]).resolve(), Path(sys.argv[3]).resolve()
+    room, inputs, checkpoints = sys.argv[1], Path(sys.argv[2]).resolve(), Path(sys.argv[3]).resolve()
     with tempfile.TemporaryDirectory(dir="/dev/shm") as local:
         own_inputs, own_checkpoints = Path(local, "inputs"), Path(local, "checkpoints")
         if steps := [marker.parent for marker in checkpoints.glob("*/.metadata")]:
             last = max(steps, key=lambda step: int(step.name))
             stage_in(last, own_checkpoints / last.name, sys.maxsize)
-        stage_in(inputs, own_inputs, room)
+        if room.isdigit():
+            stage_in(inputs, own_inputs, int(room) << 20)
+        elif not (own_inputs := Path(room, "inputs")).exists():
+            stage_in(inputs, Path(room, "staging"), sys.maxsize)
+            Path(room, "staging").rename(own_inputs)
         stored = {file: file.stat().st_mtime_ns for file in files_below(own_checkpoints)}
         command = subprocess.Popen([*sys.argv[4:], str(own_inputs), str(own_checkpoints)])
         while command.returncode is None:

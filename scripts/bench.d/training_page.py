@@ -2,7 +2,7 @@
 
 import chart
 from page_text import number, table, times
-from rows import TRAINING_INPUTS, TRAINING_LINKS, TRAINING_WAYS, Figures
+from rows import TRAINING_DISK_WAYS, TRAINING_INPUTS, TRAINING_LINKS, TRAINING_WAYS, Figures
 
 CASE = ("Data set", "Server's link")
 COSTS = {
@@ -31,6 +31,15 @@ def costs(figures: Figures) -> str:
         for inputs in TRAINING_INPUTS for link, rate in TRAINING_LINKS.items() for way in TRAINING_WAYS])
 
 
+def with_disks(figures: Figures) -> list[str]:
+    if "training_disk_50" not in figures:
+        return []
+    note = "With [a disk cache](disk-cache.md), a data set of five times the lent memory, and a link of 50 Mbit/s:"
+    return [note, table(["Way", *COSTS.values()], [
+        [way.replace("_", ", "), *(number(round(figures[f"training_disk_50_{way}"][cost], 1)) for cost in COSTS)]
+        for way in TRAINING_DISK_WAYS])]
+
+
 def section(figures: Figures) -> list[str]:
     note = (
         "[The example job](examples/training) resumes on four hosts and trains for four epochs, "
@@ -38,7 +47,7 @@ def section(figures: Figures) -> list[str]:
         "checkpoint is on the server. Each figure is from one run. Where RegionFS is slower than the direct way, "
         "[its start](#what-limits-the-speed) is the main cause. *Bytes read* compares what the server has sent to RegionFS with "
         "the inputs and the checkpoint to resume from.")
-    return ["## A training job", note, speed_ups(figures)]
+    return ["## A training job", note, speed_ups(figures), *with_disks(figures)]
 
 
 def details(figures: Figures) -> list[str]:

@@ -4,7 +4,7 @@ import re
 import statistics
 from pathlib import Path
 
-from rows import TRAINING_CASES, TRAINING_WAYS
+from rows import TRAINING_CASES, TRAINING_DISK_WAYS, TRAINING_WAYS
 
 
 def costs(log: str) -> dict[str, float]:
@@ -22,8 +22,20 @@ def costs(log: str) -> dict[str, float]:
         "sent_ratio": sent / inputs}
 
 
+def with_disks(directory: Path) -> dict[str, dict[str, float]]:
+    logs = {way: directory / f"disk_50.{way}" for way in TRAINING_DISK_WAYS}
+    if not all(log.exists() for log in logs.values()):
+        return {}
+    ways = {way: costs(log.read_text()) for way, log in logs.items()}
+    return {
+        "training_disk_50": {"ratio": ways["direct"]["s"] / ways["regionfs"]["s"], "at_least": 2},
+        "training_disk_50_requeued": {"ratio": ways["regionfs_requeued"]["s"] / ways["staged_requeued"]["s"], "at_most": 1.15},
+        "training_disk_50_reads": {"ratio": ways["regionfs"]["sent_ratio"], "at_most": 1.1},
+        **{f"training_disk_50_{way}": each for way, each in ways.items()}}
+
+
 def report(directory: Path) -> dict[str, dict[str, float]]:
-    figures = {}
+    figures = with_disks(directory)
     for case in TRAINING_CASES:
         logs = {way: directory / f"{case}.{way}" for way in TRAINING_WAYS}
         if all(log.exists() for log in logs.values()):
