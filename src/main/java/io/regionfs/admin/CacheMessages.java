@@ -149,5 +149,10 @@ public final class CacheMessages {
    * @param unreachable why the host cannot read the origin; null: it can
    */
   public record Host(
-      String name, long cachedBytes, long loadedBytes, @Nullable String unreachable, long diskBytes, long diskReadBytes) {}
+      String name,
+      long cachedBytes,
+      long loadedBytes,
+      @Nullable String unreachable,
+      long diskBytes,
+      long diskReadBytes) {}
 }

@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param loadedBytes read from the origin
  * @param openedBytes the sizes of the files of all opens
  * @param readBytes that programs have read, without the page cache and passthrough
+ * @param diskBytes that hosts have written to their disks or found there; null: no disk was used
+ * @param diskReadBytes read from those disks
  */
 public record CacheUse(
     String kind,
@@ -27,7 +29,9 @@ public record CacheUse(
     @Nullable Long lost,
     @Nullable Long loadedBytes,
     @Nullable Long openedBytes,
-    @Nullable Long readBytes) {
+    @Nullable Long readBytes,
+    @Nullable Long diskBytes,
+    @Nullable Long diskReadBytes) {
   /** The cached replicas of all hosts. */
   public static final String REPLICAS = "replicas";
 
@@ -50,7 +54,9 @@ public record CacheUse(
       @Nullable Long evictions,
       @Nullable Long expired,
       @Nullable Long lost) {
-    this(kind, directory, files, bytes, hits, misses, evictions, expired, lost, null, null, null);
+    this(
+        kind, directory, files, bytes, hits, misses, evictions, expired, lost, null, null, null,
+        null, null);
   }
 
   /** Rounded down, so that 100% means no miss. */

@@ -33,7 +33,10 @@ record DiskSource(FetchContext context, Attributes file, OriginSource origin)
     boolean read =
         byPath
             && !peers.isSilent(keeper)
-            && context.host().origins().readDisk(keeper, file.inode(), range, target.address(), waited);
+            && context
+                .host()
+                .origins()
+                .readDisk(keeper, file.inode(), range, target.address(), waited);
     context.cached().counts().peerBytes().add(read ? range.length() : 0);
     return read;
   }

@@ -60,7 +60,8 @@ final class Fetches {
     boolean keeps = peers.keeps(file, piece);
     boolean first =
         keeps && (peers.isSpread(file) || !peers.tracker().knowsOther(file.inode(), peers.self()));
-    return new CachedCopy.OfCache(host.cacheOf(file.inode()), !first, keeps, peers.keepers().pathHashOf(file));
+    return new CachedCopy.OfCache(
+        host.cacheOf(file.inode()), !first, keeps, peers.keepers().pathHashOf(file));
   }
 
   Fetch fetchOf(CachedCopy copy) {

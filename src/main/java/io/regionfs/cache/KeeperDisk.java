@@ -159,7 +159,8 @@ final class KeeperDisk {
     boolean read(Range range, long address) throws InterruptedException {
       boolean known = cache.known.has(file.inode(), index);
       int offset = (int) (range.offset() - CachedCopy.startOf(index));
-      Outcome outcome = disk.read(key, new DiskCache.Part(length, offset, range.length()), address, known);
+      Outcome outcome =
+          disk.read(key, new DiskCache.Part(length, offset, range.length()), address, known);
       boolean read = outcome == Outcome.READ || outcome == Outcome.QUEUED;
       if (read && !known) {
         long unused = confirm();

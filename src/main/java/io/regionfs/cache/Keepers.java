@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A cache that was added at a host with a disk uses only what the next job has too: the file's
  * path and size, and the hosts' names. Older hosts do not know that formula, and hosts that
- * disagree would wait for each other. So it is not used while such a host lends memory. Safe for use
- * by many threads.
+ * disagree would wait for each other. So it is not used while such a host lends memory. Safe for
+ * use by many threads.
  */
 final class Keepers {
   /** Of a file that is spread: so many that the hosts get even shares. */
@@ -100,7 +100,8 @@ final class Keepers {
           new Examined(
               hosts,
               hosts.stream()
-                  .anyMatch(one -> one.isLender() && OLDER_RELEASE.matcher(one.version()).matches()));
+                  .anyMatch(
+                      one -> one.isLender() && OLDER_RELEASE.matcher(one.version()).matches()));
       examined = last;
     }
     return last.hasOlder;
@@ -147,7 +148,9 @@ final class Keepers {
       double rank = byName ? rankByName(key, one) : weightedRank(key, one);
       if (one.isLender()
           && (rank > best
-              || (rank == best && keeper != null && rank(key, one.id()) > rank(key, keeper.id())))) {
+              || (rank == best
+                  && keeper != null
+                  && rank(key, one.id()) > rank(key, keeper.id())))) {
         keeper = one;
         best = rank;
       }

@@ -11,8 +11,9 @@
  *   <li>That thread asks the {@link Upstream}. So does the reader itself, for just its own bytes,
  *       if the piece has got no memory.
  *   <li>The upstream asks each {@link PieceSource} in turn: the {@link Tracker}, each {@link
- *       PeerCopy} that the tracker names, the keeper's {@link DiskSource}, and at last {@link HomeSource} or {@link OriginSource}.
- *       The tracker itself sends bytes only for a small file, as the payload of one call.
+ *       PeerCopy} that the tracker names, the keeper's {@link DiskSource}, and at last {@link
+ *       HomeSource} or {@link OriginSource}. The tracker itself sends bytes only for a small file,
+ *       as the payload of one call.
  *   <li>At a peer, {@link CacheCalls} answers. The tracker of a cache's file is its keeper, which
  *       goes through steps 2 to 5 for the caller ({@link KeeperCalls}). So the origin is read once.
  *   <li>The source writes into a {@link PieceTarget}: the piece in the copy, the reader's buffer,

@@ -275,7 +275,9 @@ public record CacheControl(
               hosts.get(i).name(),
               one.getCachedBytes(),
               one.getLoadedBytes(),
-              one.getUnreachable().isEmpty() ? null : one.getUnreachable(), one.getDiskBytes(), one.getDiskReadBytes()));
+              one.getUnreachable().isEmpty() ? null : one.getUnreachable(),
+              one.getDiskBytes(),
+              one.getDiskReadBytes()));
     }
     long misses = counts.stream().mapToLong(CacheCounts::getMisses).sum();
     return new CacheMessages.Cache(

@@ -213,7 +213,9 @@ public final class Node implements ServingProcess {
             replicas,
             state.key(),
             state.isNew(),
- options.disk() == null ? null : new PieceFiles(transports.environment(), options.disk()));
+            options.disk() == null
+                ? null
+                : new PieceFiles(transports.environment(), options.disk()));
     core = new NodeCore(session, dispatcher, setup);
     LentMemory lent = core.openMemory(records, directory.base());
     lent.spare().watch().follow(MemoryWatch::measureHost);

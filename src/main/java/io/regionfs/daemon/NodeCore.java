@@ -209,7 +209,7 @@ public final class NodeCore {
                     peers,
                     origins,
                     !flags.readOnlyHost(),
- disk)));
+                    disk)));
     regions.cacheBy(sealed);
     HomeHandler calls =
         lifetimes.add("home calls", new HomeHandler(lent, copied, replicator, leases));

@@ -45,6 +45,7 @@ record CacheMetrics(Supplier<ClusterHealth> health) implements MultiCollector {
         counter("loaded_bytes", "Bytes that came from the origin", caches, CacheUse::loadedBytes),
         counter("opened_bytes", "Sizes of the files of all opens", caches, CacheUse::openedBytes),
         counter("read_bytes", "Bytes read, without the page cache", caches, CacheUse::readBytes),
+        counter("disk_read_bytes", "Bytes that came from disks", caches, CacheUse::diskReadBytes),
         hotFiles(now.hotFiles()));
   }
 

@@ -62,6 +62,8 @@ record CacheReport(KnownPeers peers) {
                         cache.getDirectory(), CacheCounts.getDefaultInstance()))
             .toList();
     long misses = sum(hosts, CacheCounts::getMisses);
+    long onDisk = sum(hosts, CacheCounts::getDiskBytes);
+    long fromDisk = sum(hosts, CacheCounts::getDiskReadBytes);
     return new CacheUse(
         CacheUse.ORIGIN,
         cache.getPath().toStringUtf8(),
@@ -74,7 +76,9 @@ record CacheReport(KnownPeers peers) {
         null,
         sum(hosts, CacheCounts::getLoadedBytes),
         sum(hosts, CacheCounts::getOpenedBytes),
-        sum(hosts, CacheCounts::getReadBytes));
+        sum(hosts, CacheCounts::getReadBytes),
+        onDisk + fromDisk == 0 ? null : onDisk,
+        onDisk + fromDisk == 0 ? null : fromDisk);
   }
 
   private static CacheUse evicting(EvictingDirectory directory) {

@@ -22,9 +22,10 @@ class DiskCacheIT {
       END
       for job in first second; do
         "$R" run "$PWD/mnt" --hosts localhost --memory 16M --disk-cache 'my, disk' --disk-cache-size 1G \\
-          --cache set=set -- sh -e job "$R" | tr -d ' \\n' >$job
+          --cache set=set -- sh -e job "$R" 2>said | tr -d ' \\n' >$job
       done
       echo first $(grep -o '"loadedBytes":[0-9]*' first | head -1) second $(grep -o '"loadedBytes":[0-9]*' second | head -1)
+      grep summary said
       echo cached $(find 'my, disk' -name '*-*.regionfs' -exec fincore -bno RES {} + | sort -u)
       "$R" cache clear-disk 'my, disk'; rmdir 'my, disk'
       """;
@@ -41,6 +42,8 @@ class DiskCacheIT {
       long first = Long.parseLong(out.replaceFirst("(?s)first \"loadedBytes\":(\\d+).*", "$1"));
       assertThat(first).isBetween(bytes, bytes + bytes / 50);
       assertThat(out).contains("second \"loadedBytes\":0\n", "cached 0\n", "removed 8");
+      assertThat(out)
+          .containsPattern("loaded 0 B from its origin and 1\\d\\d.* from the hosts. disks");
     }
   }
 

@@ -13,7 +13,6 @@ import io.regionfs.simulation.SimulatedBucket;
 import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.simulation.SimulatedDisk;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -70,7 +69,8 @@ class KeeperDiskTest {
         length = Math.min(MIB, size - at);
         SimulatedBucket.bytesOf(name, at, length).get(bytes, at, length);
       }
-      files.put(name, bucket ? bytes : TestCache.write(origin.resolve(name), size, random.nextLong()));
+      files.put(
+          name, bucket ? bytes : TestCache.write(origin.resolve(name), size, random.nextLong()));
     }
   }
 
@@ -121,7 +121,8 @@ class KeeperDiskTest {
       Collections.shuffle(names, random);
       for (String name : names) {
         CacheHosts.assertSame(
-            cache.read(cluster.nodes.get(random.nextInt(2)), name), files.getOrDefault(name, new byte[0]));
+            cache.read(cluster.nodes.get(random.nextInt(2)), name),
+            files.getOrDefault(name, new byte[0]));
       }
       cluster.pass(Duration.ofMillis(200));
       return (double) (listed().loadedBytes() - before) / bytes();
@@ -179,7 +180,8 @@ class KeeperDiskTest {
     Job second = new Job(MIB);
     second.cluster.bucket.failures = host -> Optional.of(BucketException.Kind.DENIED);
     assertThatThrownBy(() -> second.cache.read(second.cluster.nodes.get(0), SAMPLE + "-0"))
-        .isInstanceOfSatisfying(FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EACCES));
+        .isInstanceOfSatisfying(
+            FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EACCES));
     second.cluster.bucket.failures = host -> Optional.empty();
     second.cluster.bucket.gets.clear();
     assertThat(second.epoch() + second.epoch()).isZero();

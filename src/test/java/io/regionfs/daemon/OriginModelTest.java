@@ -30,9 +30,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Reads a cache at random while its origin changes, memory fills up, disks fail and hosts are lost. A read
- * gives one whole version, never an older one than the last refresh or read has shown. {@code
- * -Dregionfs.seed=N} runs another seed.
+ * Reads a cache at random while its origin changes, memory fills up, disks fail and hosts are lost.
+ * A read gives one whole version, never an older one than the last refresh or read has shown.
+ * {@code -Dregionfs.seed=N} runs another seed.
  */
 @Tag("slow")
 class OriginModelTest {

@@ -31,7 +31,9 @@ final class CannedData implements WebPage.Source {
           null,
           3L << 20,
           5L << 30,
-          7L << 20);
+          7L << 20,
+          null,
+          null);
   private static final CacheUse COPIES =
       new CacheUse(CacheUse.REPLICAS, null, 9, 1 << 28, 1, 2, 4L, null, null);
   private static final Persisted PERSISTED =

@@ -87,7 +87,8 @@ class CacheRuleIT {
   /**
    * @param anew whether every other round makes a new cache, as a later job does
    */
-  private static void compare(ClusterFixture cluster, String option, boolean anew) throws Exception {
+  private static void compare(ClusterFixture cluster, String option, boolean anew)
+      throws Exception {
     long seed = Seeds.choose();
     Path top = cluster.directory.toRealPath().resolve("rule");
     asRoot(cluster, "mkdir rule; cd rule; mkdir origin mounted; mount --bind -o ro origin mounted");

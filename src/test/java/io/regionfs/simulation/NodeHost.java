@@ -78,7 +78,10 @@ public final class NodeHost extends Host {
     this.memoryBytes = memoryBytes;
     this.flags = flags;
     DiskOptions all = cluster.disks;
-    this.disk = all == null ? null : new SimulatedDisk(new DiskOptions(all.directory().resolve(name), all.mostBytes()));
+    this.disk =
+        all == null
+            ? null
+            : new SimulatedDisk(new DiskOptions(all.directory().resolve(name), all.mostBytes()));
   }
 
   /** Each process runs this when it has joined. */
@@ -194,7 +197,14 @@ public final class NodeHost extends Host {
         new NodeCore(
             session,
             dispatcher,
-            new NodeCore.Setup(flags, options, data, cluster.service(), key, isNew, disk == null ? null : disk.storeOf(started)));
+            new NodeCore.Setup(
+                flags,
+                options,
+                data,
+                cluster.service(),
+                key,
+                isNew,
+                disk == null ? null : disk.storeOf(started)));
     LentMemory lent = core.openMemory(records, base());
     core.openHome();
     core.openFiles(false);

@@ -91,7 +91,8 @@ public final class DiskCache implements AutoCloseable {
    *
    * @param expected whether the piece was there before
    */
-  public Outcome read(PieceKey key, Part part, long address, boolean expected) throws InterruptedException {
+  public Outcome read(PieceKey key, Part part, long address, boolean expected)
+      throws InterruptedException {
     if (readQueued(key, part, address)) {
       return Outcome.QUEUED;
     }

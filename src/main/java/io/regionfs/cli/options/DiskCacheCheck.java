@@ -15,7 +15,10 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Whether a directory suits {@code --disk-cache}. It changes nothing, and does not wait for a hung disk. */
+/**
+ * Whether a directory suits {@code --disk-cache}. It changes nothing, and does not wait for a hung
+ * disk.
+ */
 public final class DiskCacheCheck {
   private static final String NAME = "disk cache";
   private static final int PATIENCE_SECONDS = 3;

@@ -104,6 +104,9 @@ final class RunSummary {
   private static String use(CacheUse cache) {
     long opens = cache.hits() + cache.misses();
     String loaded = "loaded " + size(cache.loadedBytes()) + " from its origin";
+    if (cache.diskReadBytes() != null) {
+      loaded += " and " + size(cache.diskReadBytes()) + " from the hosts' disks";
+    }
     return opens == 0
         ? loaded + "; no file was opened"
         : "%s for %s of %s (%s hits); programs read %s, not counting the page cache"

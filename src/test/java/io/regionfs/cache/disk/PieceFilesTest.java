@@ -38,7 +38,8 @@ class PieceFilesTest {
   }
 
   private PieceFiles open(int pieces) throws IOException {
-    return new PieceFiles(SystemEnvironment.ofProcess(), new DiskOptions(directory, (long) pieces * FILE_BYTES));
+    return new PieceFiles(
+        SystemEnvironment.ofProcess(), new DiskOptions(directory, (long) pieces * FILE_BYTES));
   }
 
   private static PieceKey key(int file) {
