@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.cache.disk.PieceStore.Found;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.MountTable;
+import io.regionfs.posix.Processes;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -66,6 +67,10 @@ class PieceFilesTest {
     }
   }
 
+  private Path own() {
+    return directory.resolve("regionfs-cache-" + Processes.ownUser());
+  }
+
   private List<Path> pieces() throws IOException {
     try (Stream<Path> all = Files.walk(directory)) {
       return all.filter(file -> file.toFile().length() == FILE_BYTES).toList();
@@ -99,7 +104,7 @@ class PieceFilesTest {
     List<PieceFiles> jobs = List.of(open(10), open(10));
     assertThat(IntStream.range(0, 40).parallel().filter(i -> write(jobs.get(i % 2), key(i))))
         .hasSize(10);
-    Files.write(pieces().get(0).getParent().resolveSibling(DiskDirectory.USAGE), new byte[4000]);
+    Files.write(own().resolve(DiskDirectory.USAGE), new byte[4000]);
     assertThat(write(open(10), key(40))).isFalse();
     assertThat(pieces()).hasSize(10);
   }
@@ -121,8 +126,7 @@ class PieceFilesTest {
   @Test
   void theDirectoryIsPrivateAndClearingItLeavesForeignFiles() throws IOException {
     assertThat(write(open(4), key(0)) && write(open(4), key(1))).isTrue();
-    Path own = pieces().get(0).getParent().getParent();
-    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(own)))
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(own())))
         .isEqualTo("rwx------");
     Path foreign = Files.writeString(pieces().get(0).resolveSibling("notes"), "mine");
 
