@@ -13,6 +13,17 @@ import org.jspecify.annotations.Nullable;
  * page of small numbers has a thousand. Immutable.
  */
 public final class ChangedBytes {
+  /** Each shift of it begins with other six bits. */
+  private static final long DE_BRUIJN = 0x03f79d71b4cb0a89L;
+
+  private static final byte[] BIT_OF_WINDOW = new byte[Long.SIZE];
+
+  static {
+    for (int bit = 0; bit < Long.SIZE; bit++) {
+      BIT_OF_WINDOW[(int) ((DE_BRUIJN << bit) >>> 58)] = (byte) bit;
+    }
+  }
+
   private final int first;
   private final int last;
 
@@ -144,25 +155,35 @@ public final class ChangedBytes {
     long[] words = mask.get(position - first, position - first + length).toLongArray();
     for (int word = 0; word < words.length; word++) {
       long at = (long) word * Long.SIZE;
-      for (long bits = words[word]; bits != 0; bits >>>= Long.BYTES, at += Long.BYTES) {
-        copyOfWord((int) bits & 0xff, source + at, target + at);
-      }
+      copyMasked(words[word], source + at, target + at);
     }
   }
 
-  private static void copyOfWord(int bits, long source, long target) {
-    if (bits == 0xff) {
-      Memory.putLong(target, Memory.getLong(source));
-      return;
+  /**
+   * Copies within 64 bytes: first whole words, then pairs, then single bytes. Choosing a size for
+   * each place instead would be a branch that no processor predicts.
+   */
+  private static void copyMasked(long bits, long source, long target) {
+    long pairs = bits & (bits >>> 1) & 0x5555555555555555L;
+    long words = pairs & (pairs >>> 2) & (pairs >>> 4) & (pairs >>> 6) & 0x0101010101010101L;
+    long singles = bits & ~(pairs * 0b11);
+    pairs &= ~(words * 0xff);
+    for (; words != 0; words &= words - 1) {
+      int at = lowestBit(words);
+      Memory.putLong(target + at, Memory.getLong(source + at));
     }
-    for (int at = 0; bits >>> at != 0; at += Short.BYTES) {
-      int pair = bits >>> at & 0b11;
-      if (pair == 0b11) {
-        Memory.putShort(target + at, Memory.getShort(source + at));
-      } else if (pair != 0) {
-        int one = at + (pair >> 1);
-        Memory.putByte(target + one, Memory.getByte(source + one));
-      }
+    for (; pairs != 0; pairs &= pairs - 1) {
+      int at = lowestBit(pairs);
+      Memory.putShort(target + at, Memory.getShort(source + at));
     }
+    for (; singles != 0; singles &= singles - 1) {
+      int at = lowestBit(singles);
+      Memory.putByte(target + at, Memory.getByte(source + at));
+    }
+  }
+
+  /** Only C2 compiles {@link Long#numberOfTrailingZeros} without branches. */
+  private static int lowestBit(long bits) {
+    return BIT_OF_WINDOW[(int) (((bits & -bits) * DE_BRUIJN) >>> 58)];
   }
 }
