@@ -32,6 +32,7 @@ public final class RequestService implements RequestHandler {
   private final Interrupts interrupts;
   private final MountActivity activity = new MountActivity();
   private final RequestGate gate = new RequestGate();
+  private final FuseChannel channel;
   private final NoticeChannel notices;
   private volatile List<WorkerPool> pools = List.of();
   private volatile boolean refusing;
@@ -47,6 +48,7 @@ public final class RequestService implements RequestHandler {
       ScheduledExecutorService clock,
       boolean squashRoot,
       MountRecords records) {
+    this.channel = channel;
     this.notices = new NoticeChannel(channel, gate);
     this.interrupts = new Interrupts(clock);
     this.caches =
@@ -80,6 +82,7 @@ public final class RequestService implements RequestHandler {
 
   /** The calling thread is about to wait for requests that other threads have to serve. */
   private void waits() {
+    channel.letOthersReceive();
     for (WorkerPool pool : pools) {
       pool.growIfNobodyReads();
     }

@@ -22,6 +22,9 @@ public interface FuseChannel extends ReplyChannel, AutoCloseable {
     return false;
   }
 
+  /** The calling thread is about to wait for requests that other threads have to receive. */
+  default void letOthersReceive() {}
+
   /** The calling thread will receive no more requests. */
   default void leave() {}
 

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *       holder takes the turn away. That thread sleeps on a timer which the holder postpones once
  *       in that time, so shorter requests wake nobody. After the last request it expires in vain.
  *   <li>While requests take long on average and often meet, the holder gives up its turn before it
- *       serves a request.
+ *       serves a request. It also does when its request begins to wait for other requests.
  * </ul>
  *
  * <p>So there is always a thread that receives requests, except for periods of up to twice {@link
@@ -205,6 +205,14 @@ public final class PollingTurn implements AutoCloseable {
       waiting.pop().release();
     }
     return true;
+  }
+
+  /** The calling thread's request is about to wait for other requests. */
+  synchronized void pass() {
+    if (holder == Thread.currentThread()) {
+      giveUp();
+      wakeSuccessor();
+    }
   }
 
   @GuardedBy("this")

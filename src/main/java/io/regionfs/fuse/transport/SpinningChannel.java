@@ -143,6 +143,15 @@ public final class SpinningChannel extends NonBlockingChannel {
   }
 
   @Override
+  public void letOthersReceive() {
+    Receiver me = receivers.get();
+    if (me.hasTurn) {
+      me.hasTurn = false;
+      turn.pass();
+    }
+  }
+
+  @Override
   public boolean takesTurns() {
     return true;
   }

@@ -46,6 +46,15 @@ public class PollingTurnTest {
   }
 
   @Test
+  void aHolderThatWaitsForOtherRequestsPassesItsTurn() throws Exception {
+    turn.take();
+    start("other", this::takeAndSay);
+    assertThat(events.poll(50, TimeUnit.MILLISECONDS)).isNull();
+    turn.pass();
+    assertThat(next()).isEqualTo("other");
+  }
+
+  @Test
   void aHolderThatSleepsKeepsItUntilItHasARequest() throws Exception {
     turn.take();
     turn.taken(false, 0);
