@@ -92,6 +92,9 @@ public final class InodePages {
   @GuardedBy("this")
   private final List<Range> writing = new ArrayList<>(0);
 
+  /** The pages that are being evicted. */
+  private volatile List<Range> victims = List.of();
+
   private volatile boolean writable;
 
   /** As {@link #givenAt}, for pages without twins. */
@@ -336,7 +339,9 @@ public final class InodePages {
   private boolean remember(long now, long offset, int length, long bytes, int count) {
     long first = offset / PAGE;
     long[] given = new long[(int) ((offset + length - 1) / PAGE - first) + 1];
-    evictor.take(this, given, PATIENCE);
+    // The kernel may have reclaimed a victim. Its eviction then waits for this read.
+    boolean awaited = victims.stream().anyMatch(v -> v.from() < offset + length && offset < v.to());
+    evictor.take(this, given, awaited ? Duration.ZERO : PATIENCE);
     boolean complete = given[given.length - 1] != 0;
     for (int i = 0; i < given.length; i++) {
       if (given[i] == 0) {
@@ -718,14 +723,11 @@ public final class InodePages {
   }
 
   public void drop(PageDropper kernel, long from, long to) {
-    long now = nextTime();
-    long length = new Range(from, to).length();
-    if (!mayBeDirty()) {
-      kernel.dropPages(inode, from, length);
-    } else if (!kernel.dropAndAwaitStores(inode, from, length)) {
-      return; // a page that comes back without its twin would undo other hosts' stores
-    }
-    onDropped(from, to, now);
+    dropAndAwaitStores(kernel, List.of(new Range(from, to)));
+  }
+
+  private void dropAndAwaitStores(PageDropper kernel, List<Range> ranges) {
+    drop(kernel, ranges, () -> kernel.dropAndAwaitStores(inode, ranges));
   }
 
   /** As {@link #drop}, only so that the kernel reads the pages again. */
@@ -736,9 +738,21 @@ public final class InodePages {
   }
 
   void dropStale(PageDropper kernel, List<Range> ranges) {
+    drop(kernel, ranges, () -> kernel.dropStale(inode, ranges));
+  }
+
+  /**
+   * @param withStores drops the ranges, and returns false if pages may still come. Their twins then
+   *     stay: without them, these pages would undo other hosts' stores.
+   */
+  private void drop(PageDropper kernel, List<Range> ranges, BooleanSupplier withStores) {
     long now = nextTime();
     boolean clean = !mayBeDirty();
-    if (kernel.dropStale(inode, ranges) || clean) {
+    if (clean) {
+      ranges.forEach(range -> kernel.dropUnchanged(inode, range));
+      clean = !mayBeDirty(); // a program may have got a page meanwhile, and stored
+    }
+    if (clean || withStores.getAsBoolean()) {
       ranges.forEach(range -> onDropped(range.from(), range.to(), now));
     }
   }
@@ -762,17 +776,21 @@ public final class InodePages {
    * @param most the largest number of pages
    */
   boolean evict(PageDropper kernel, int most) {
-    Range range;
+    List<Range> ranges;
     synchronized (this) {
-      range = twins.victims(most);
+      ranges = twins.victims(most);
+      victims = ranges;
     }
-    if (range == null) {
+    if (ranges.isEmpty()) {
       return false;
     }
-    if (range.length() > SCATTERED_BYTES) {
-      writeBack(kernel, range); // a drop would send a request for each changed page
+    for (Range range : ranges) {
+      if (range.length() > SCATTERED_BYTES) {
+        writeBack(kernel, range); // a drop would send a request for each changed page
+      }
     }
-    drop(kernel, range.from(), range.to());
+    dropAndAwaitStores(kernel, ranges);
+    victims = List.of();
     return true;
   }
 

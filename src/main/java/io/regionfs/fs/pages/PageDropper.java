@@ -18,13 +18,19 @@ public interface PageDropper {
    */
   void dropPages(InodeId inode, long offset, long length);
 
+  /** The same for pages without stores. It does not wait for earlier write-backs. */
+  default void dropUnchanged(InodeId inode, Range range) {
+    dropPages(inode, range.from(), range.length());
+  }
+
   /**
-   * The same for a file of which the kernel may be writing back many pages by itself. Returns false
-   * if some of the range may still come.
+   * As {@link #dropPages} of each range, for a file of which the kernel may be writing back many
+   * pages by itself. Returns false if some of these pages may still come.
+   *
+   * @param ranges at least one, in ascending order
    */
-  default boolean dropAndAwaitStores(InodeId inode, long offset, long length) {
-    dropPages(inode, offset, length);
-    return true;
+  default boolean dropAndAwaitStores(InodeId inode, List<Range> ranges) {
+    return dropStale(inode, ranges);
   }
 
   /**

@@ -183,7 +183,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
       LOG.warn(
           "Pages of inode {} cannot be read, as their twins get no memory: raise -o twins=SIZE or ulimit -v, or make room in the memory directory",
           pages.inode());
-    } else if (taken < twins.length && !warned) {
+    } else if (taken < twins.length && !patience.isZero() && !warned) {
       warned = true;
       LOG.warn(
           "Pages of inode {} and others are read slowly, as they wait for room: raise -o twins=SIZE",

@@ -1,13 +1,14 @@
 package io.regionfs.fs.pages;
 
 import io.regionfs.data.Changes.Range;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.posix.KernelPage;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
@@ -246,35 +247,30 @@ public final class Twins {
   }
 
   /**
-   * Chooses neighbouring pages that give way next. If the eldest always went, a pass over an array
-   * that does not fit would find none of it. So most evictions take the eldest of the young pages,
-   * and three quarters stay. The others let a new working set in.
+   * Chooses the pages that give way next. If the eldest always went, a pass over an array that does
+   * not fit would find none of it. So most evictions take the eldest of the young pages, and three
+   * quarters stay. The others let a new working set in.
    *
    * <p>All chosen pages have twins. A page without a twin may just be read, and a thread that drops
    * it would wait for that read.
    *
    * @param mostPages the largest number of pages
-   * @return null if no page has a twin
+   * @return in ascending order; none if no page has a twin
    */
-  @Nullable Range victims(int mostPages) {
-    if (blocks.isEmpty()) {
-      return null;
-    }
+  List<Range> victims(int mostPages) {
     boolean ofYoung = ++evictions % EVICTIONS_PER_ELDEST != 0 && young.size() > blocks.size() / 16;
-    long first = (ofYoung ? young : blocks.keySet()).iterator().next() * BLOCK_PAGES;
-    int most = Math.min(mostPages, Math.max(1, blocks.size() / 16) * BLOCK_PAGES);
-    while (address(first) == 0) {
-      first++;
+    ExtentSet chosen = new ExtentSet();
+    Iterator<Long> eldest = (ofYoung ? young : blocks.keySet()).iterator();
+    int left = Math.min(mostPages, Math.max(1, blocks.size() / 16) * BLOCK_PAGES);
+    while (left > 0 && eldest.hasNext()) {
+      long first = eldest.next() * BLOCK_PAGES;
+      for (long page = first; page < first + BLOCK_PAGES && left > 0; page++) {
+        if (address(page) != 0) {
+          chosen.add(page * PAGE, (page + 1) * PAGE);
+          left--;
+        }
+      }
     }
-    LongPredicate mayGo =
-        page -> address(page) != 0 && (!ofYoung || young.contains(page / BLOCK_PAGES));
-    long end = first + 1;
-    while (end - first < most && mayGo.test(end)) {
-      end++;
-    }
-    while (end - first < most && first > 0 && mayGo.test(first - 1)) {
-      first--;
-    }
-    return new Range(first * PAGE, end * PAGE);
+    return Range.listOf(chosen);
   }
 }

@@ -515,8 +515,15 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   }
 
   @Override
-  public boolean dropAndAwaitStores(InodeId inode, long offset, long length) {
-    return pages.dropAndAwaitStores(inode.value(), offset, length);
+  public void dropUnchanged(InodeId inode, Range range) {
+    pages.dropStale(inode.value(), range.from(), range.length());
+  }
+
+  @Override
+  public boolean dropAndAwaitStores(InodeId inode, List<Range> ranges) {
+    ranges.forEach(range -> pages.dropStale(inode.value(), range.from(), range.length()));
+    Range all = new Range(ranges.get(0).from(), ranges.get(ranges.size() - 1).to());
+    return all.length() <= 0 || pages.awaitStores(inode.value(), all.from(), all.length());
   }
 
   @Override

@@ -7,7 +7,6 @@ import io.regionfs.testing.Seeds;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.Random;
 import java.util.Set;
@@ -109,7 +108,7 @@ public class TwinsTest {
       }
     }
     forget(0, Long.MAX_VALUE / PAGE + 1, Long.MAX_VALUE);
-    assertThat(twins.victims(PAGES)).isNull();
+    assertThat(twins.victims(PAGES)).isEmpty();
   }
 
   /** Reads an array 32 pages at a time, and returns the share of the room that it has found. */
@@ -124,13 +123,14 @@ public class TwinsTest {
       }
       twins.put(at, missing, 0);
       while (held > ROOM) {
-        Range victims = Objects.requireNonNull(twins.victims(2048));
-        long end = victims.to() / PAGE;
-        assertThat(LongStream.range(victims.from() / PAGE, end).map(twins::address).min())
-            .as("a page without a twin may be being read")
-            .isNotEqualTo(OptionalLong.of(0));
-        held -= victims.length() / PAGE;
-        twins.forget(victims.from() / PAGE, end, Long.MAX_VALUE, gone -> {});
+        for (Range victims : twins.victims(2048)) {
+          long end = victims.to() / PAGE;
+          assertThat(LongStream.range(victims.from() / PAGE, end).map(twins::address).min())
+              .as("a page without a twin may be being read")
+              .isNotEqualTo(OptionalLong.of(0));
+          held -= victims.length() / PAGE;
+          twins.forget(victims.from() / PAGE, end, Long.MAX_VALUE, gone -> {});
+        }
       }
     }
     return (double) found / ROOM;
@@ -144,6 +144,14 @@ public class TwinsTest {
     for (int again = 0; again < 5; again++) {
       assertThat(pass(0, pages)).isGreaterThan(share);
     }
+  }
+
+  @Test
+  void scatteredPagesAreEvictedTogether() {
+    for (int i = 0; i < 1600; i++) {
+      twins.put(i * 64L, new long[] {nextAddress++}, 0);
+    }
+    assertThat(twins.victims(50)).hasSize(50).allMatch(range -> range.length() == PAGE);
   }
 
   @Test

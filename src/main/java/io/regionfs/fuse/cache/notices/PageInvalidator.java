@@ -124,14 +124,9 @@ public final class PageInvalidator implements AutoCloseable {
   }
 
   /**
-   * As {@link #drop}, and also waits for the WRITE requests that the kernel holds back because too
-   * many are in progress. Returns false if pages of the range may still come.
+   * Waits for the pages of a range whose write-back has begun, also for the WRITE requests that the
+   * kernel holds back because too many are in progress. Returns false if some may still come.
    */
-  public boolean dropAndAwaitStores(long inode, long offset, long length) {
-    return length <= 0 || drop(inode, offset, length, () -> settleBacklog(inode, offset, length));
-  }
-
-  /** As the waits of {@link #dropAndAwaitStores}, for pages whose write-back has begun. */
   public boolean awaitStores(long inode, long offset, long length) {
     return whileWaiting(() -> settleBacklog(inode, offset, length));
   }

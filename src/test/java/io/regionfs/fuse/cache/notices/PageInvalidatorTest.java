@@ -138,8 +138,7 @@ public class PageInvalidatorTest {
     try (PageInvalidator slow = impatient(notMounted)) {
       receivePage(slow, REQUEST, INODE);
       CompletableFuture<Void> dropping =
-          CompletableFuture.runAsync(
-              () -> assertThat(slow.dropAndAwaitStores(INODE, 0, 4096)).isTrue());
+          CompletableFuture.runAsync(() -> assertThat(slow.awaitStores(INODE, 0, 4096)).isTrue());
       staysOpen(dropping);
       slow.writes().end(REQUEST);
       dropping.get();
@@ -152,9 +151,9 @@ public class PageInvalidatorTest {
       for (int number = 1; number <= PageInvalidator.MANY_WRITES; number++) {
         receivePage(busy, 2L * number, INODE + 1);
       }
-      assertThat(busy.dropAndAwaitStores(INODE, 0, 4096)).isFalse();
+      assertThat(busy.awaitStores(INODE, 0, 4096)).isFalse();
       busy.writes().end(2);
-      assertThat(busy.dropAndAwaitStores(INODE, 0, 4096)).isTrue();
+      assertThat(busy.awaitStores(INODE, 0, 4096)).isTrue();
     }
   }
 
