@@ -3,8 +3,11 @@ package io.regionfs.cli;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.cli.placement.DrainCommand;
+import io.regionfs.cli.status.StatusCommand;
 import io.regionfs.cli.status.TopCommand;
+import io.regionfs.temporary.JobMount;
 import io.regionfs.temporary.RemoteCluster;
+import io.regionfs.temporary.RemoteMount;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,7 +20,7 @@ import picocli.CommandLine.IExecutionStrategy;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.ParseResult;
 
-/** Executes a command here, or on a host of the {@link RemoteCluster} that its paths are in. */
+/** Executes a command here, or on a host of the {@link RemoteMount} that its paths are in. */
 final class Forwarding implements IExecutionStrategy {
   /** All paths that these commands take are in the mount. */
   private static final Set<String> COMMANDS =
@@ -47,8 +50,8 @@ final class Forwarding implements IExecutionStrategy {
     List<CommandLine> commands = program.asCommandLineList();
     CommandLine last = commands.get(commands.size() - 1);
     try {
-      Optional<RemoteCluster> cluster =
-          isForwarded(commands) ? RemoteCluster.of(paths(last)) : Optional.empty();
+      Optional<? extends RemoteMount> cluster =
+          isForwarded(commands) ? find(last) : Optional.empty();
       return cluster.isPresent()
           ? forward(program, last, cluster.get())
           : new CommandLine.RunLast().execute(program);
@@ -57,10 +60,20 @@ final class Forwarding implements IExecutionStrategy {
     }
   }
 
-  private static int forward(ParseResult program, CommandLine last, RemoteCluster cluster)
+  private static Optional<? extends RemoteMount> find(CommandLine last)
       throws IOException, InterruptedException {
-    int exitCode = cluster.run(arguments(program, last, cluster));
-    if (last.getCommand() instanceof DrainCommand drain) {
+    Optional<RemoteCluster> cluster = RemoteCluster.of(paths(last));
+    boolean onlyLooks =
+        last.getCommand() instanceof StatusCommand || last.getCommand() instanceof TopCommand;
+    return cluster.isEmpty() && onlyLooks
+        ? JobMount.of(paths(last), last.getCommandName())
+        : cluster;
+  }
+
+  private static int forward(ParseResult program, CommandLine last, RemoteMount mount)
+      throws IOException, InterruptedException {
+    int exitCode = mount.run(arguments(program, last), givenPaths(last).isEmpty());
+    if (last.getCommand() instanceof DrainCommand drain && mount instanceof RemoteCluster cluster) {
       drain.moveReplicas(cluster.maintenance(Reporters.of(last.getCommandSpec())), exitCode);
     }
     return exitCode;
@@ -97,14 +110,10 @@ final class Forwarding implements IExecutionStrategy {
   }
 
   /** The other host has another working directory, and may have several mounts. */
-  private static List<String> arguments(
-      ParseResult program, CommandLine last, RemoteCluster cluster) {
+  private static List<String> arguments(ParseResult program, CommandLine last) {
     List<String> words = new ArrayList<>(program.originalArgs());
     List<String> paths = givenPaths(last);
     paths.forEach(path -> words.set(words.lastIndexOf(path), absolute(path).toString()));
-    if (paths.isEmpty()) {
-      words.add(cluster.mountPoint());
-    }
     if (FOR_ALL_HOSTS.contains(last.getCommandName())
         && !last.getParseResult().hasMatchedOption("--hosts")) {
       words.add(1, "--hosts=all");

@@ -67,13 +67,29 @@ final class AgentScript {
       throws IOException {
     return variable("base", plan.access().stateDirectory())
         + variable("name", WorkDirectory.name(plan.mountPoint(), host))
+        + resource("work-directory.sh")
+        + ofCommand("", arguments, lifeline);
+  }
+
+  /**
+   * The same for the node of a Slurm job, whose mount point is not known here.
+   *
+   * @param wanted a path that must be in its mount; empty: the mount point is appended
+   */
+  static String ofCommandInJob(String job, String wanted, List<String> arguments, boolean lifeline)
+      throws IOException {
+    return variable("wanted", wanted) + ofCommand(job, arguments, lifeline);
+  }
+
+  private static String ofCommand(String job, List<String> arguments, boolean lifeline)
+      throws IOException {
+    return variable("job", job)
         + variable("called", Program.called())
         + variable("lifeline", lifeline ? "yes" : "")
         + variable("columns", System.getenv().getOrDefault("COLUMNS", ""))
         + arguments.stream()
             .map(AgentScript::quote)
             .collect(Collectors.joining(" ", "set -- ", "\n"))
-        + resource("work-directory.sh")
         + resource("run-on-member.sh");
   }
 

@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * @param leavesStep whether this host needs ssh too. Slurm ends all that a step has started itself
  */
 public record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) {
+  /** Of our steps in a Slurm job. */
+  static final String STEP_NAME = "regionfs";
+
   /**
    * Options of srun that are meant for the user's own steps, describe the whole job, or are left
    * from the job in which this one was submitted.
@@ -111,7 +114,7 @@ public record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) 
       words.addAll(Slurm.sharingOptions());
       words.addAll(List.of("--nodes=1", "--ntasks=1"));
       words.addAll(List.of("--ntasks-per-node=1", "--cpu-bind=none", "--mpi=none", "--chdir=/"));
-      words.addAll(List.of("--export=ALL", "--job-name=regionfs"));
+      words.addAll(List.of("--export=ALL", "--job-name=" + STEP_NAME));
       words.addAll(job.placement(host));
       // A step inherits the job's request for GPUs, which a single host may not satisfy.
       if (System.getenv().keySet().stream().anyMatch(name -> name.matches("SLURM_.*GPU.*"))) {

@@ -3,7 +3,6 @@ package io.regionfs.temporary;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.posix.MountTable;
-import io.regionfs.posix.Processes;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.agent.WorkDirectory;
@@ -17,10 +16,7 @@ import java.util.Optional;
  * A cluster that {@code up} has started from this host, and that is not mounted here. Commands for
  * it run on one of its hosts, by ssh or srun.
  */
-public final class RemoteCluster {
-  /** The exit codes of the script on a host without a node, and of an ssh that has failed. */
-  private static final List<Integer> NOT_THERE = List.of(254, 255);
-
+public final class RemoteCluster implements RemoteMount {
   private final ClusterPlan plan;
   private final Launcher launcher;
 
@@ -36,9 +32,7 @@ public final class RemoteCluster {
    * @throws CommandException if there are several clusters to choose from
    */
   public static Optional<RemoteCluster> of(List<Path> paths) throws IOException {
-    if (MountTable.now().mounts().stream()
-        .filter(MountTable.Mount::isRegionFs)
-        .anyMatch(mount -> areBelow(paths, mount.mountPoint()))) {
+    if (isMountedHere(paths)) {
       return Optional.empty();
     }
     List<ClusterPlan> plans =
@@ -57,6 +51,13 @@ public final class RemoteCluster {
         .map(plan -> new RemoteCluster(plan, Launcher.Job.of(System.getenv())));
   }
 
+  /** Whether one mount of this host has all these paths. */
+  static boolean isMountedHere(List<Path> paths) {
+    return MountTable.now().mounts().stream()
+        .filter(MountTable.Mount::isRegionFs)
+        .anyMatch(mount -> areBelow(paths, mount.mountPoint()));
+  }
+
   private static boolean areBelow(List<Path> paths, Path directory) {
     return paths.stream().allMatch(path -> path.startsWith(directory));
   }
@@ -65,11 +66,11 @@ public final class RemoteCluster {
     return new Maintenance(plan, null, reporter);
   }
 
-  public String mountPoint() {
+  private String mountPoint() {
     return plan.mountPoint();
   }
 
-  /** Those on which a command may run, to be tried in this order. */
+  @Override
   public List<String> hosts() throws IOException {
     List<String> others = new ArrayList<>();
     for (String host : plan.hosts()) {
@@ -80,27 +81,18 @@ public final class RemoteCluster {
     return others;
   }
 
-  /** Runs a command with this process's output, and returns its exit code. */
-  public int run(List<String> arguments) throws IOException, InterruptedException {
-    boolean terminal = Processes.isInputTerminal() && Processes.isOutputTerminal();
-    for (String host : hosts()) {
-      // Without a terminal, ssh passes on neither a signal nor its own end.
-      String script = AgentScript.ofCommand(plan, host, arguments, !terminal);
-      ProcessBuilder builder = launcher.scriptOn(host, script, terminal).inheritIO();
-      Process process =
-          (terminal ? builder : builder.redirectInput(ProcessBuilder.Redirect.PIPE)).start();
-      Runtime.getRuntime().addShutdownHook(new Thread(process::destroy, "hang-up"));
-      if (!NOT_THERE.contains(process.waitFor())) {
-        return process.exitValue();
-      }
+  @Override
+  public ProcessBuilder commandOn(
+      String host, List<String> arguments, boolean addsMount, Input input) throws IOException {
+    List<String> words = new ArrayList<>(arguments);
+    if (addsMount) {
+      words.add(mountPoint());
     }
-    throw noAnswer();
+    String script = AgentScript.ofCommand(plan, host, words, input == Input.LIFELINE);
+    return launcher.scriptOn(host, script, input == Input.TERMINAL);
   }
 
-  public ProcessBuilder commandOn(String host, List<String> arguments) throws IOException {
-    return launcher.scriptOn(host, AgentScript.ofCommand(plan, host, arguments, false), false);
-  }
-
+  @Override
   public CommandException noAnswer() {
     return new CommandException(
         "no host of %s has its mount (%s): restart them with %s, or end the cluster with %s"

@@ -1,8 +1,21 @@
-# Runs a command of RegionFS with the program of the node on this host: see RemoteCluster, which sets the variables and the
+# Runs a command of RegionFS with the program of the node on this host: see AgentScript, which sets the variables and the
 # arguments. The exit code 254 says that no node of the cluster runs here.
 # shellcheck shell=sh disable=SC2154,SC3067 # dash, bash and busybox have -O
 cd / || exit 254
-[ ! -L "$work" ] && [ -O "$work" ] && pid=$(cat -- "$work/node/lock" 2>/dev/null) && [ -O "/proc/$pid" ] || exit 254
+if [ -z "$job" ]; then
+  [ ! -L "$work" ] && [ -O "$work" ] && pid=$(cat -- "$work/node/lock" 2>/dev/null) && [ -O "/proc/$pid" ] || exit 254
+else # the node is the process of this Slurm job whose command is 'mount'
+  pid=
+  for process in /proc/[0-9]*; do
+    { [ -O "$process" ] && grep -qa -e -Dregionfs.launcher= "$process/cmdline"; } 2>/dev/null || continue
+    mount=$(tr '\0' '\n' <"$process/cmdline" | sed -n '/^mount$/,$p' | grep -a -m 1 '^/')
+    [ -n "$mount" ] || continue
+    tr '\0' '\n' <"$process/environ" | grep -qax "SLURM_JOB_ID=$job" || continue
+    case ${wanted:-$mount}/ in "$mount"/*) pid=${process#/proc/} && break ;; esac
+  done
+  [ -n "$pid" ] || exit 254
+  [ -n "$wanted" ] || set -- "$@" "$mount"
+fi
 launcher=$(tr '\0' '\n' <"/proc/$pid/cmdline" | sed -n 's/^-Dregionfs\.launcher=//p')
 [ -x "$launcher" ] || exit 254
 unset REGIONFS_SECRET_FILE REGIONFS_ENCRYPT TMOUT

@@ -156,6 +156,27 @@ class SlurmJobIT {
 
   @Test
   @Tag("full")
+  void statusAndTopOnTheLoginHostFindTheJob() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job = new BatchJob(hosts, TRAIN);
+      job.submit();
+      awaitStep(job, 0);
+      String mount = job.mountPoint();
+      assertThat(job.run("regionfs status"))
+          .contains("All is well: 2 hosts up", mount, "/checkpoints has generation 1");
+      assertThat(job.run("regionfs top -b -n 1 " + mount + "/checkpoints")).contains("gpu02");
+      assertThat(job.run("sh -c 'regionfs status /tmp/other 2>&1; true'"))
+          .contains("/tmp/other is in no RegionFS of this host or of your job 1");
+      String page =
+          """
+          bash -c 'regionfs top --http 127.0.0.1:7480 >page & until grep -q Ctrl-C page; do kill -0 $! || exit; sleep 0.2; done
+            exec 3<>/dev/tcp/127.0.0.1/7480; printf "GET /now.json HTTP/1.0\\r\\nHost: 127.0.0.1:7480\\r\\n\\r\\n" >&3; cat <&3; kill $!'""";
+      assertThat(job.run(page)).contains("\"name\":\"gpu02\"");
+    }
+  }
+
+  @Test
+  @Tag("full")
   void aSilentHostIsNamedBeforeSlurmNotices() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       BatchJob job = new BatchJob(hosts, TRAIN);

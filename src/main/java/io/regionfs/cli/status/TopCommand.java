@@ -12,12 +12,15 @@ import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.model.UserInput;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.posix.LibC;
+import io.regionfs.temporary.JobMount;
 import io.regionfs.temporary.RemoteCluster;
+import io.regionfs.temporary.RemoteMount;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -128,12 +131,15 @@ public final class TopCommand implements Callable<Integer> {
     } catch (IllegalArgumentException e) {
       throw new ParameterException(command, e.getMessage(), e);
     }
-    Optional<RemoteCluster> remote =
-        RemoteCluster.of(
-            Stream.ofNullable(directory).map(path -> path.toAbsolutePath().normalize()).toList());
+    List<Path> paths =
+        Stream.ofNullable(directory).map(path -> path.toAbsolutePath().normalize()).toList();
+    Optional<? extends RemoteMount> remote = RemoteCluster.of(paths);
+    if (remote.isEmpty()) {
+      remote = JobMount.of(paths, "top");
+    }
     WebPage.Source data =
         remote.isPresent()
-            ? new TopPage.OfCluster(remote.get())
+            ? new TopPage.OfCluster(remote.get(), paths)
             : new TopPage.OfNode(ChosenMount.of(directory).control());
     TopPage.serve(address, data, command.getOut(), command.getErr());
   }

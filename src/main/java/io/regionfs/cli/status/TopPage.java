@@ -8,7 +8,7 @@ import io.regionfs.client.Addresses;
 import io.regionfs.monitor.PageData;
 import io.regionfs.monitor.RetainedHistory;
 import io.regionfs.monitor.WebPage;
-import io.regionfs.temporary.RemoteCluster;
+import io.regionfs.temporary.RemoteMount;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -16,6 +16,8 @@ import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -48,10 +50,15 @@ final class TopPage {
 
   /** The data from the first host that answers. Its command ends with this process's pipe. */
   static final class OfCluster implements WebPage.Source {
-    private final RemoteCluster cluster;
+    private final RemoteMount cluster;
+    private final List<Path> paths;
     private @Nullable Process remote;
 
-    OfCluster(RemoteCluster cluster) {
+    /**
+     * @param paths the one that the user has given, or none
+     */
+    OfCluster(RemoteMount cluster, List<Path> paths) {
+      this.paths = paths;
       this.cluster = cluster;
     }
 
@@ -68,12 +75,13 @@ final class TopPage {
     private synchronized String ask(String question) {
       try {
         Optional<String> answer = remote == null ? Optional.empty() : ask(remote, question);
-        List<String> words = List.of("top", TopCommand.PAGE_DATA, cluster.mountPoint());
+        List<String> words = new ArrayList<>(List.of("top", TopCommand.PAGE_DATA));
+        paths.forEach(path -> words.add(path.toString()));
         for (String host : cluster.hosts()) {
           if (answer.isEmpty()) {
             remote =
                 cluster
-                    .commandOn(host, words)
+                    .commandOn(host, words, paths.isEmpty(), RemoteMount.Input.PIPE)
                     .redirectError(ProcessBuilder.Redirect.INHERIT)
                     .start();
             answer = ask(remote, question);
