@@ -10,6 +10,7 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
+import io.regionfs.model.Errno;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Map;
@@ -74,7 +75,7 @@ class ArchitectureTest {
           Map.entry("bucket", Set.of("posix")),
           Map.entry("posix", Set.of("model")),
           Map.entry("auth", Set.of("posix")),
-          Map.entry("archive", Set.of("posix")),
+          Map.entry("archive", Set.of("posix", "model")),
           Map.entry("rpc", Set.of("verbs", "auth", "proto", "posix", "model")),
           Map.entry("verbs", Set.of("auth", "posix", "model")),
           Map.entry("meta", Set.of("rpc", "proto", "model")),
@@ -124,7 +125,7 @@ class ArchitectureTest {
           Map.entry("daemon", BELOW_PROCESSES),
           Map.entry("csi", Set.of("bucket", "admin", "posix", "model")),
           Map.entry("kubernetes", Set.of("csi", "daemon", "admin", "posix", "model")),
-          Map.entry("persist", Set.of("archive", "bucket", "posix")),
+          Map.entry("persist", Set.of("archive", "bucket", "posix", "model")),
           Map.entry("doctor", Set.of("admin", "client", "daemon", "model", "posix", "verbs")),
           Map.entry("temporary", with(BELOW_PROCESSES, "daemon", "doctor")),
           Map.entry(
@@ -266,6 +267,22 @@ class ArchitectureTest {
     onlyIn("picocli", new String[] {"picocli.."}, "io.regionfs.cli..");
     onlyIn(
         "raw memory", new String[] {"sun.misc.."}, "io.regionfs.posix..", "com.ibm.disni.util..");
+  }
+
+  @Test
+  void errorsAndSystemCallsAreNumberedOnce() {
+    noFields()
+        .that()
+        .haveRawType(int.class)
+        .or()
+        .haveRawType(long.class)
+        .should()
+        .haveNameMatching(
+            Stream.of(Errno.values())
+                .map(Errno::name)
+                .collect(Collectors.joining("|", "", "|SYS_(?!ADMIN|PTRACE).*")))
+        .because("Errno and Syscalls have these numbers")
+        .check(CLASSES);
   }
 
   private static void onlyIn(String what, String[] library, String... homes) {

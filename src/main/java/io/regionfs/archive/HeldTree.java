@@ -1,5 +1,6 @@
 package io.regionfs.archive;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.SystemCallException;
@@ -21,13 +22,15 @@ import org.jspecify.annotations.Nullable;
 
 /** Holds the files below a directory open, and follows their changes on request. For one thread. */
 final class HeldTree implements AutoCloseable {
-  private static final int EINVAL = 22;
-  private static final int ELOOP = 40;
-  static final int ESTALE = 116;
 
   /** What a call gets whose name a program has just removed, or given to another type of file. */
   private static final Set<Integer> RACES =
-      Set.of(FilesAt.ENOENT, FilesAt.ENOTDIR, EINVAL, ELOOP, ESTALE);
+      Set.of(
+          Errno.ENOENT.code(),
+          Errno.ENOTDIR.code(),
+          Errno.EINVAL.code(),
+          Errno.ELOOP.code(),
+          Errno.ESTALE.code());
 
   private final int root;
   private final Exclusions excluded;

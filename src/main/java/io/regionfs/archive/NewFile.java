@@ -1,6 +1,7 @@
 package io.regionfs.archive;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -17,7 +18,6 @@ import java.util.function.LongSupplier;
  * it. The kernel tells the node of a close asynchronously, so this may take several attempts.
  */
 final class NewFile implements AutoCloseable {
-  private static final int ENOSPC = 28;
   private static final int MODE = 0600;
   private static final int FLAGS = FilesAt.O_WRONLY | FilesAt.O_NOFOLLOW;
   private static final int CLOSED = -1;
@@ -66,7 +66,7 @@ final class NewFile implements AutoCloseable {
         return result;
       }
       SystemCallException failure = FilesAt.failure();
-      if (failure.errno() != ENOSPC
+      if (failure.errno() != Errno.ENOSPC.code()
           || attempt == PAUSES_MILLIS.length
           || !reopen(PAUSES_MILLIS[attempt])) {
         throw failure;

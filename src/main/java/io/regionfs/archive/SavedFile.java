@@ -1,6 +1,7 @@
 package io.regionfs.archive;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.FilesystemStat;
@@ -150,7 +151,7 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
     while (at < size) {
       long start = LibC.INSTANCE.lseek(descriptor, at, LibC.SEEK_DATA);
       if (start < 0 || start >= size) {
-        return LibC.errno() == FilesAt.ENXIO || start >= size
+        return LibC.errno() == Errno.ENXIO.code() || start >= size
             ? found
             : List.of(new Segment(0, size)); // the filesystem does not tell
       }

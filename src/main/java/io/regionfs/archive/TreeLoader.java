@@ -1,5 +1,6 @@
 package io.regionfs.archive;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -25,8 +26,6 @@ import org.jspecify.annotations.Nullable;
  * members with one name, as {@code tar -r} appends them, the last one counts.
  */
 public final class TreeLoader implements AutoCloseable {
-  private static final int ENOSPC = 28;
-  private static final int EDQUOT = 122;
   private static final int MINE = 0700;
   private static final String OTHER_STRIPES =
       "it is not striped as it was: stripes need a RegionFS directory, and enough hosts for them and their copies";
@@ -122,7 +121,7 @@ public final class TreeLoader implements AutoCloseable {
     try {
       return parents.of(names, false);
     } catch (SystemCallException e) {
-      if (e.errno() == FilesAt.ENOTDIR) {
+      if (e.errno() == Errno.ENOTDIR.code()) {
         return null;
       }
       throw e;
@@ -167,7 +166,7 @@ public final class TreeLoader implements AutoCloseable {
         try {
           load(file, files);
         } catch (SystemCallException e) {
-          if (e.errno() == ENOSPC || e.errno() == EDQUOT) {
+          if (e.errno() == Errno.ENOSPC.code() || e.errno() == Errno.EDQUOT.code()) {
             throw e;
           }
           progress.problem(file.name(), e.getMessage());
@@ -321,7 +320,7 @@ public final class TreeLoader implements AutoCloseable {
         return parent;
       }
     } catch (SystemCallException e) {
-      if (e.errno() != FilesAt.ENOTDIR) {
+      if (e.errno() != Errno.ENOTDIR.code()) {
         throw e;
       }
     }

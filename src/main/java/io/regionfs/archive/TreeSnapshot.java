@@ -1,6 +1,7 @@
 package io.regionfs.archive;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
@@ -25,8 +26,6 @@ import org.jspecify.annotations.Nullable;
  * they agree, between two sweeps of all others. Decision 62 has the reasons and the limits.
  */
 public final class TreeSnapshot implements AutoCloseable {
-  private static final int EIO = 5;
-  private static final int EMFILE = 24;
 
   /** A search for a moment ends when it has used up both the sweeps and its time. */
   private static final int LEAST_SWEEPS = 50;
@@ -257,17 +256,16 @@ public final class TreeSnapshot implements AutoCloseable {
   }
 
   static IOException unreadable(String name, SystemCallException cause) {
-    if (cause.errno() == EIO) {
+    if (cause.errno() == Errno.EIO.code()) {
       return new LostFileException(name);
     }
-    String remedy =
-        switch (cause.errno()) {
-          case EMFILE ->
-              ": all files without a version are open at once, so raise 'ulimit -Hn' above their number";
-          case HeldTree.ESTALE ->
-              ": it was probably removed while this host was cut off: persist again";
-          default -> "";
-        };
+    String remedy = "";
+    if (cause.errno() == Errno.EMFILE.code()) {
+      remedy =
+          ": all files without a version are open at once, so raise 'ulimit -Hn' above their number";
+    } else if (cause.errno() == Errno.ESTALE.code()) {
+      remedy = ": it was probably removed while this host was cut off: persist again";
+    }
     String shown = name.isEmpty() ? "the directory" : NativeText.shown(name);
     return new IOException(shown + " cannot be read: " + cause.getMessage() + remedy, cause);
   }

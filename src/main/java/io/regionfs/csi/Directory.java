@@ -1,5 +1,6 @@
 package io.regionfs.csi;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -31,7 +32,7 @@ record Directory(int descriptor) implements AutoCloseable {
 
   /** Whether an open has failed because the name leads to no directory. */
   static boolean isMissing(SystemCallException failure) {
-    return failure.errno() == FilesAt.ENOENT || failure.errno() == FilesAt.ENOTDIR;
+    return failure.errno() == Errno.ENOENT.code() || failure.errno() == Errno.ENOTDIR.code();
   }
 
   Directory open(String name) throws SystemCallException {
@@ -43,7 +44,7 @@ record Directory(int descriptor) implements AutoCloseable {
     try {
       FilesAt.makeDirectory(descriptor, name, 0700);
     } catch (SystemCallException e) {
-      if (e.errno() != FilesAt.EEXIST) {
+      if (e.errno() != Errno.EEXIST.code()) {
         throw e;
       }
     }
@@ -105,7 +106,7 @@ record Directory(int descriptor) implements AutoCloseable {
       try {
         remove(entry, top, depth);
       } catch (SystemCallException e) {
-        if (e.errno() != FilesAt.ENOENT) { // else it was evicted meanwhile
+        if (e.errno() != Errno.ENOENT.code()) { // else it was evicted meanwhile
           throw e;
         }
       }

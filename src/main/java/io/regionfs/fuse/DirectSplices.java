@@ -4,6 +4,7 @@ import io.regionfs.fuse.cache.own.OwnDescriptors;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.posix.Inspections;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.Syscalls;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.threads.Workers;
@@ -42,8 +43,6 @@ final class DirectSplices implements AutoCloseable {
   /** How often to look for the system call of a thread that is still running. */
   private static final int LOOKS = 20;
 
-  private static final long PIDFD_OPEN = 434;
-  private static final long PIDFD_GETFD = 438;
   private static final long HIDDEN_NANOS = Duration.ofSeconds(1).toNanos();
   private static final int THREADS = 4;
 
@@ -140,7 +139,7 @@ final class DirectSplices implements AutoCloseable {
     pages.maybeMapped = pages.mapped || call.equals(SystemCall.HIDDEN);
     int descriptor = call.splicedFrom();
     pages.spliced = descriptor >= 0;
-    pages.copied = call.number() == SystemCall.COPY_FILE_RANGE;
+    pages.copied = call.number() == Syscalls.COPY_FILE_RANGE;
     if (pages.spliced && pages.isToBeSet()) {
       readDirectly(thread, descriptor, in.node().value());
     }
@@ -177,11 +176,11 @@ final class DirectSplices implements AutoCloseable {
   }
 
   private int borrow(int thread, int descriptor) {
-    int process = (int) descriptors.call(PIDFD_OPEN, processOf(thread), 0, 0, 0);
+    int process = (int) descriptors.call(Syscalls.PIDFD_OPEN, processOf(thread), 0, 0, 0);
     if (process < 0) {
       return process;
     }
-    int file = (int) descriptors.call(PIDFD_GETFD, process, descriptor, 0, 0);
+    int file = (int) descriptors.call(Syscalls.PIDFD_GETFD, process, descriptor, 0, 0);
     descriptors.close(process);
     return file;
   }

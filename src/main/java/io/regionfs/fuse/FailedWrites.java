@@ -7,6 +7,7 @@ import io.regionfs.fuse.protocol.RequestLayout.SetAttr;
 import io.regionfs.fuse.protocol.RequestLayout.Write;
 import io.regionfs.posix.KernelRelease;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.Syscalls;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Set;
@@ -146,8 +147,8 @@ final class FailedWrites {
     Failure failure = last != null && last.handle == handle ? failures.remove(thread) : null;
     Long refusedSize = refused.remove(handle);
     SystemCall call = SystemCall.onceAsleep(thread);
-    boolean ring = call.number() == SystemCall.IO_URING_ENTER;
-    if (call.number() == SystemCall.IO_SUBMIT
+    boolean ring = call.number() == Syscalls.IO_URING_ENTER;
+    if (call.number() == Syscalls.IO_SUBMIT
         || SystemCall.isWrite(call.number())
         || (ring && failure != null)) {
       return Author.KERNEL;

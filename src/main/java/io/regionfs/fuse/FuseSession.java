@@ -9,6 +9,7 @@ import io.regionfs.fuse.protocol.ReplyLayout;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout;
 import io.regionfs.fuse.transport.DeviceChannel;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.Fusermount;
 import io.regionfs.posix.LibC;
@@ -39,7 +40,6 @@ final class FuseSession implements AutoCloseable {
   private static final int FUSE_BUF_MEMORY = 16;
   private static final int FUSE_BUF_FD = 24;
   private static final int HANDSHAKE_BYTES = 64 * 1024;
-  private static final int EIO = 5;
 
   private final LibFuse2 library;
   private final long fuse;
@@ -185,11 +185,11 @@ final class FuseSession implements AutoCloseable {
       InitReply wanted = offer;
       if (error == 0 && request.opcode() == Opcode.INIT && wanted != null) {
         agreed = wanted.send(request, reply);
-        return agreed ? 0 : -EIO;
+        return agreed ? 0 : -Errno.EIO.code();
       }
-      return channel().send(vectors, (int) count) ? 0 : -EIO;
+      return channel().send(vectors, (int) count) ? 0 : -Errno.EIO.code();
     } catch (RuntimeException e) {
-      return -EIO; // handshake() reports that nothing was agreed
+      return -Errno.EIO.code(); // handshake() reports that nothing was agreed
     }
   }
 

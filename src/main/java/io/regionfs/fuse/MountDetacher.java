@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.Fusermount;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
@@ -11,8 +12,6 @@ import java.util.concurrent.TimeUnit;
 
 /** Unmounts with umount2(2), or with fusermount if this process lacks the privilege. */
 final class MountDetacher {
-  private static final int EPERM = 1;
-  private static final int EINVAL = 22;
   private static final int FUSERMOUNT_SECONDS = 20;
 
   private MountDetacher() {}
@@ -26,10 +25,10 @@ final class MountDetacher {
       return;
     }
     int errno = LibC.errno();
-    if (errno == EINVAL) {
+    if (errno == Errno.EINVAL.code()) {
       return; // not mounted any more
     }
-    if (errno != EPERM) {
+    if (errno != Errno.EPERM.code()) {
       throw new IOException("cannot unmount " + mountPoint + " (errno " + errno + ")");
     }
     fusermount(mountPoint);

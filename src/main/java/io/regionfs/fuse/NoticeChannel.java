@@ -4,10 +4,10 @@ import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
 import io.regionfs.fuse.transport.RequestGate;
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.IsolatedCalls;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Syscalls;
 
 /**
  * Sends the notices that wait for other requests, such as those that drop pages or names.
@@ -17,7 +17,6 @@ import io.regionfs.posix.Memory;
  */
 final class NoticeChannel implements FuseChannel {
   private static final int INVAL_INODE = 2;
-  private static final long SYS_WRITE = Architecture.choose(1, 64);
 
   private final FuseChannel channel;
   private final RequestGate gate;
@@ -52,7 +51,7 @@ final class NoticeChannel implements FuseChannel {
     try {
       return isolated == Descriptors.NONE
           ? channel.tell(address, bytes)
-          : (int) Math.max(0, -calls.call(SYS_WRITE, isolated, address, bytes, 0, 0));
+          : (int) Math.max(0, -calls.call(Syscalls.WRITE, isolated, address, bytes, 0, 0));
     } finally {
       gate.leave();
     }

@@ -6,6 +6,7 @@ import io.regionfs.model.Name;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.Inspections;
 import io.regionfs.posix.NativeText;
+import io.regionfs.posix.Syscalls;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -36,7 +37,7 @@ record RenamePaths(String source, String target) {
   private static Optional<RenamePaths> read(Path thread, SystemCall call) {
     try {
       return Optional.of(
-          call.number() == SystemCall.RENAME
+          call.number() == Syscalls.RENAME
               ? new RenamePaths(
                   read(thread, FilesAt.AT_FDCWD, call.first()),
                   read(thread, FilesAt.AT_FDCWD, call.second()))

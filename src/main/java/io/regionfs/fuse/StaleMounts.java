@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountReplacement;
 import io.regionfs.posix.MountTable;
@@ -19,9 +20,6 @@ public final class StaleMounts {
 
   /** How many dead mounts, one on top of the other, are removed at most. */
   private static final int MOST_LAYERS = 16;
-
-  private static final int ENOTCONN = 107;
-  private static final int ECONNABORTED = 103;
 
   private StaleMounts() {}
 
@@ -111,6 +109,6 @@ public final class StaleMounts {
       return false;
     }
     int errno = LibC.errno();
-    return errno == ENOTCONN || errno == ECONNABORTED;
+    return errno == Errno.ENOTCONN.code() || errno == Errno.ECONNABORTED.code();
   }
 }

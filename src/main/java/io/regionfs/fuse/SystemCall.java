@@ -1,17 +1,16 @@
 package io.regionfs.fuse;
 
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.Inspections;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Syscalls;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * The system call that a thread waits in. It shows what a request of the kernel is for, if the
@@ -33,47 +32,36 @@ record SystemCall(long number, long first, long second, long third, long fourth,
   /** The thread has ended, or this process may not examine it, or not in time. */
   static final SystemCall HIDDEN = new SystemCall(-3, 0, 0, 0, 0, 0);
 
-  static final long IO_URING_ENTER = 426;
-
-  static final long IO_SUBMIT = Architecture.choose(209, 2);
-  static final long SENDFILE = Architecture.choose(40, 71);
-  static final long SPLICE = Architecture.choose(275, 76);
-  static final long COPY_FILE_RANGE = Architecture.choose(326, 285);
-
   static final int RENAME_NOREPLACE = 1;
   static final int RENAME_EXCHANGE = 2;
 
-  private static final int NONE = Integer.MIN_VALUE;
-  static final int RENAME = Architecture.choose(82, NONE);
-  private static final int RENAMEAT2 = Architecture.choose(316, 276);
-  private static final int BIND = Architecture.choose(49, 200);
-
-  private static final Set<Long> RENAMES = numbers(RENAME, Architecture.choose(264, 38), RENAMEAT2);
+  private static final Set<Long> RENAMES =
+      numbers(Syscalls.RENAME, Syscalls.RENAMEAT, Syscalls.RENAMEAT2);
 
   private static final Set<Long> MAKE_OR_REMOVE =
       numbers(
-          Architecture.choose(83, NONE), // mkdir
-          Architecture.choose(258, 34), // mkdirat
-          Architecture.choose(133, NONE), // mknod
-          Architecture.choose(259, 33), // mknodat
-          Architecture.choose(87, NONE), // unlink
-          Architecture.choose(84, NONE), // rmdir
-          Architecture.choose(263, 35), // unlinkat
-          Architecture.choose(88, NONE), // symlink
-          Architecture.choose(266, 36), // symlinkat
-          Architecture.choose(86, NONE), // link
-          Architecture.choose(265, 37)); // linkat
+          Syscalls.MKDIR,
+          Syscalls.MKDIRAT,
+          Syscalls.MKNOD,
+          Syscalls.MKNODAT,
+          Syscalls.UNLINK,
+          Syscalls.RMDIR,
+          Syscalls.UNLINKAT,
+          Syscalls.SYMLINK,
+          Syscalls.SYMLINKAT,
+          Syscalls.LINK,
+          Syscalls.LINKAT);
 
   private static final Set<Long> OPEN_OR_CHANGE_XATTRS =
       numbers(
-          Architecture.choose(2, NONE), // open
-          Architecture.choose(85, NONE), // creat
-          Architecture.choose(257, 56), // openat
-          437, // openat2
-          Architecture.choose(188, 5), // setxattr
-          Architecture.choose(189, 6), // lsetxattr
-          Architecture.choose(197, 14), // removexattr
-          Architecture.choose(198, 15)); // lremovexattr
+          Syscalls.OPEN,
+          Syscalls.CREAT,
+          Syscalls.OPENAT,
+          Syscalls.OPENAT2,
+          Syscalls.SETXATTR,
+          Syscalls.LSETXATTR,
+          Syscalls.REMOVEXATTR,
+          Syscalls.LREMOVEXATTR);
 
   private static final int MOST_LOOKS = 1000;
   private static final long LOOK_NANOS = 100_000;
@@ -106,8 +94,8 @@ record SystemCall(long number, long first, long second, long third, long fourth,
     return call;
   }
 
-  private static Set<Long> numbers(Integer... calls) {
-    return Stream.of(calls).map(Integer::longValue).collect(Collectors.toUnmodifiableSet());
+  private static Set<Long> numbers(Long... calls) {
+    return Set.copyOf(List.of(calls)); // several are Syscalls.NONE
   }
 
   /** What the kernel says of the thread; empty if it is {@link #HIDDEN}. */
@@ -144,7 +132,7 @@ record SystemCall(long number, long first, long second, long third, long fourth,
         argument(words[2]),
         words.length > 4 ? argument(words[3]) : 0,
         RENAMES.contains(number) && words.length > 5 ? argument(words[4]) : 0,
-        number == RENAMEAT2 && words.length > 6 ? (int) argument(words[5]) : 0);
+        number == Syscalls.RENAMEAT2 && words.length > 6 ? (int) argument(words[5]) : 0);
   }
 
   private static long argument(String word) {
@@ -158,7 +146,7 @@ record SystemCall(long number, long first, long second, long third, long fourth,
 
   /** Whether the call says what the thread does. A worker of io_uring shows its creator's. */
   boolean isKnown() {
-    return number >= 0 && number != IO_URING_ENTER;
+    return number >= 0 && number != Syscalls.IO_URING_ENTER;
   }
 
   boolean isRename() {
@@ -171,7 +159,7 @@ record SystemCall(long number, long first, long second, long third, long fourth,
 
   /** Whether the call makes, removes or moves a name, and opens nothing. */
   boolean changesNames() {
-    return isRename() || MAKE_OR_REMOVE.contains(number) || number == BIND;
+    return isRename() || MAKE_OR_REMOVE.contains(number) || number == Syscalls.BIND;
   }
 
   /**
@@ -184,18 +172,18 @@ record SystemCall(long number, long first, long second, long third, long fourth,
 
   /** Whether the call is write(2) or one of its variants. */
   static boolean isWrite(long number) {
-    return number == Architecture.choose(1, 64)
-        || number == Architecture.choose(18, 68)
-        || number == Architecture.choose(20, 66)
-        || number == Architecture.choose(296, 70)
-        || number == Architecture.choose(328, 287);
+    return number == Syscalls.WRITE
+        || number == Syscalls.PWRITE64
+        || number == Syscalls.WRITEV
+        || number == Syscalls.PWRITEV
+        || number == Syscalls.PWRITEV2;
   }
 
   /** The descriptor from which the call moves bytes without giving them to the program, or −1. */
   int splicedFrom() {
-    if (number == SENDFILE) {
+    if (number == Syscalls.SENDFILE) {
       return (int) second;
     }
-    return number == SPLICE || number == COPY_FILE_RANGE ? (int) first : -1;
+    return number == Syscalls.SPLICE || number == Syscalls.COPY_FILE_RANGE ? (int) first : -1;
   }
 }

@@ -1,6 +1,9 @@
 package io.regionfs.model;
 
-/** Error numbers of Linux that RegionFS answers with. Source: errno(3), asm-generic/errno.h. */
+import java.util.EnumSet;
+import java.util.Set;
+
+/** The error numbers of Linux that RegionFS meets. Source: errno(3), asm-generic/errno.h. */
 public enum Errno {
   EPERM(1),
   ENOENT(2),
@@ -13,6 +16,7 @@ public enum Errno {
   EAGAIN(11),
   ENOMEM(12),
   EACCES(13),
+  EFAULT(14),
   EBUSY(16),
   EEXIST(17),
   EXDEV(18),
@@ -21,6 +25,7 @@ public enum Errno {
   EISDIR(21),
   EINVAL(22),
   ENFILE(23),
+  EMFILE(24),
   ENOTTY(25),
   EFBIG(27),
   ENOSPC(28),
@@ -39,11 +44,20 @@ public enum Errno {
   EREMCHG(78),
   EPROTONOSUPPORT(93),
   EOPNOTSUPP(95),
+  ECONNABORTED(103),
   ECONNRESET(104),
   ENOTCONN(107),
   ETIMEDOUT(110),
+  ECONNREFUSED(111),
+  EINPROGRESS(115),
   ESTALE(116),
   EDQUOT(122);
+
+  /**
+   * These concern only the process that gets them, so no program or host gets them as an answer.
+   */
+  private static final Set<Errno> LOCAL =
+      EnumSet.of(EFAULT, EMFILE, ECONNABORTED, ECONNREFUSED, EINPROGRESS);
 
   private final int code;
 
@@ -56,10 +70,10 @@ public enum Errno {
     return code;
   }
 
-  /** The error with this number; EIO for a number that is not listed. */
+  /** The answer for this number; EIO for one that is not listed, or only of local concern. */
   public static Errno of(int code) {
     for (Errno errno : values()) {
-      if (errno.code == code) {
+      if (errno.code == code && !LOCAL.contains(errno)) {
         return errno;
       }
     }

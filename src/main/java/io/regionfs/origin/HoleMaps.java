@@ -1,8 +1,8 @@
 package io.regionfs.origin;
 
 import io.regionfs.data.Holes;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
-import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.OriginRead;
@@ -24,7 +24,7 @@ final class HoleMaps {
     for (long at = 0;
         stat.allocatedBytes() < size && at < size && bytes < most * BYTES_OF_A_HOLE; ) {
       long data = LibC.INSTANCE.lseek(file, at, LibC.SEEK_DATA);
-      if (data < 0 && LibC.errno() != FilesAt.ENXIO) {
+      if (data < 0 && LibC.errno() != Errno.ENXIO.code()) {
         break;
       }
       long end = data < 0 || data >= size ? size : data - data % Holes.UNIT_BYTES;

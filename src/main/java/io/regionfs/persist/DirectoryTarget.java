@@ -1,5 +1,6 @@
 package io.regionfs.persist;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.DropBehind;
 import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.FilesAt;
@@ -240,7 +241,7 @@ public final class DirectoryTarget implements Target {
       DurableFiles.sync(top.resolve(key).resolveSibling(""));
       return true;
     } catch (SystemCallException e) {
-      if (e.errno() == FilesAt.EEXIST) {
+      if (e.errno() == Errno.EEXIST.code()) {
         return false;
       }
       throw e;

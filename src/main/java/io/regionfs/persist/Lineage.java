@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.archive.Exclusions;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -64,7 +65,7 @@ final class Lineage implements AutoCloseable {
     try {
       FilesAt.makeDirectory(directory, name, 0700);
     } catch (SystemCallException e) {
-      if (e.errno() != FilesAt.EEXIST) {
+      if (e.errno() != Errno.EEXIST.code()) {
         throw e;
       }
     }

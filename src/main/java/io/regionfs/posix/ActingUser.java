@@ -12,9 +12,6 @@ import java.util.Set;
  * can neither signal nor trace it. Source: setresuid(2), capabilities(7), nptl(7).
  */
 public final class ActingUser {
-  private static final int SETGROUPS = Architecture.choose(116, 159);
-  private static final int SETRESUID = Architecture.choose(117, 147);
-  private static final int SETRESGID = Architecture.choose(119, 149);
   private static final int UNCHANGED = -1;
   private static final Credentials OWN = readOwn();
 
@@ -66,13 +63,13 @@ public final class ActingUser {
 
   private static void become(Credentials user) throws SystemCallException {
     CURRENT.set(user);
-    setEffective(SETRESUID, OWN.uid());
+    setEffective(Syscalls.SETRESUID, OWN.uid());
     setGroups(user.groups());
-    setEffective(SETRESGID, user.gid());
-    setEffective(SETRESUID, user.uid());
+    setEffective(Syscalls.SETRESGID, user.gid());
+    setEffective(Syscalls.SETRESUID, user.uid());
   }
 
-  private static void setEffective(int call, int id) throws SystemCallException {
+  private static void setEffective(long call, int id) throws SystemCallException {
     if (LibC.INSTANCE.syscall(call, UNCHANGED, Integer.toUnsignedLong(id), UNCHANGED, 0, 0, 0)
         < 0) {
       throw FilesAt.failure();
@@ -87,7 +84,7 @@ public final class ActingUser {
         Memory.putInt(at, group);
         at += Integer.BYTES;
       }
-      if (LibC.INSTANCE.syscall(SETGROUPS, groups.size(), list, 0, 0, 0, 0) < 0) {
+      if (LibC.INSTANCE.syscall(Syscalls.SETGROUPS, groups.size(), list, 0, 0, 0, 0) < 0) {
         throw FilesAt.failure();
       }
     } finally {

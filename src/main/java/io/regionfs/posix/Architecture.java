@@ -1,8 +1,8 @@
 package io.regionfs.posix;
 
 /**
- * What differs between the processors that RegionFS runs on: numbers of system calls, some flags,
- * and one structure. Source: asm/unistd.h and asm/fcntl.h of Linux, epoll_ctl(2).
+ * What differs between the processors that RegionFS runs on: {@link Syscalls}, some flags, and one
+ * structure. Source: asm/unistd.h and asm/fcntl.h of Linux, epoll_ctl(2).
  */
 public final class Architecture {
   private static final String NAME = System.getProperty("os.arch");
@@ -16,7 +16,7 @@ public final class Architecture {
   private Architecture() {}
 
   /** The value for the processor of this process. */
-  public static int choose(int x86, int arm) {
+  static int choose(int x86, int arm) {
     return ARM ? arm : x86;
   }
 

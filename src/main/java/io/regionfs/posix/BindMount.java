@@ -14,9 +14,6 @@ public final class BindMount implements AutoCloseable {
   public static final long NO_EXEC = 8;
 
   private static final LibC C = LibC.INSTANCE;
-  private static final int OPEN_TREE = 428;
-  private static final int MOVE_MOUNT = 429;
-  private static final int MOUNT_SETATTR = 442;
   private static final int CLONE = 1;
   private static final int FROM_DESCRIPTOR = 4;
   private static final long MS_PRIVATE = 1 << 18;
@@ -41,7 +38,7 @@ public final class BindMount implements AutoCloseable {
           (int)
               FilesAt.checked(
                   C.syscall(
-                      OPEN_TREE,
+                      Syscalls.OPEN_TREE,
                       directory,
                       from,
                       CLONE | LibC.O_CLOEXEC | LibC.AT_EMPTY_PATH,
@@ -62,7 +59,13 @@ public final class BindMount implements AutoCloseable {
       Memory.putLong(attributes + PROPAGATION_AT, MS_PRIVATE);
       FilesAt.checked(
           C.syscall(
-              MOUNT_SETATTR, tree, empty, LibC.AT_EMPTY_PATH, attributes, ATTRIBUTES_BYTES, 0));
+              Syscalls.MOUNT_SETATTR,
+              tree,
+              empty,
+              LibC.AT_EMPTY_PATH,
+              attributes,
+              ATTRIBUTES_BYTES,
+              0));
     } finally {
       Memory.free(attributes);
     }
@@ -76,7 +79,8 @@ public final class BindMount implements AutoCloseable {
     long to = Memory.allocateText(place.toString());
     try {
       FilesAt.checked(
-          C.syscall(MOVE_MOUNT, tree, empty, FilesAt.AT_FDCWD, to, FROM_DESCRIPTOR | flags, 0));
+          C.syscall(
+              Syscalls.MOVE_MOUNT, tree, empty, FilesAt.AT_FDCWD, to, FROM_DESCRIPTOR | flags, 0));
     } finally {
       Memory.free(to);
     }

@@ -1,5 +1,6 @@
 package io.regionfs.posix;
 
+import io.regionfs.model.Errno;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +24,6 @@ public record Capabilities(long bits) {
 
   private static final Logger LOG = LoggerFactory.getLogger(Capabilities.class);
   private static final Capabilities NONE = new Capabilities(0);
-  private static final int EPERM = 1;
   private static final String EFFECTIVE = "CapEff:";
 
   /** The initial user namespace always has this number. Source: linux/nsfs.h. */
@@ -79,7 +79,8 @@ public record Capabilities(long bits) {
    * if the process may not mount, otherwise with EINVAL.
    */
   public static boolean allowMounting() {
-    return LibC.INSTANCE.mount("none", "/", null, 0, null) == 0 || LibC.errno() != EPERM;
+    return LibC.INSTANCE.mount("none", "/", null, 0, null) == 0
+        || LibC.errno() != Errno.EPERM.code();
   }
 
   public boolean has(int capability) {

@@ -11,12 +11,7 @@ import java.util.function.LongSupplier;
 public final class Descriptors {
 
   private static final int RLIMIT_NOFILE = 7;
-  private static final long SYS_DUP3 = Architecture.choose(292, 24);
-  private static final long SYS_MEMFD_CREATE = Architecture.choose(319, 279);
   private static final long MFD_CLOEXEC = 1;
-  private static final long SYS_CLOSE_RANGE = 436;
-  private static final long SYS_PIDFD_OPEN = 434;
-  private static final long SYS_PIDFD_GETFD = 438;
   private static final long CLOSE_RANGE_UNSHARE = 2;
   private static final long LAST = 0xffffffffL;
   private static final int F_SETFD = 2;
@@ -106,7 +101,8 @@ public final class Descriptors {
     long name = Memory.allocateText("regionfs");
     try {
       return (int)
-          FilesAt.checked(LibC.INSTANCE.syscall(SYS_MEMFD_CREATE, name, MFD_CLOEXEC, 0, 0, 0, 0));
+          FilesAt.checked(
+              LibC.INSTANCE.syscall(Syscalls.MEMFD_CREATE, name, MFD_CLOEXEC, 0, 0, 0, 0));
     } finally {
       Memory.free(name);
     }
@@ -123,9 +119,10 @@ public final class Descriptors {
 
   /** Duplicates a descriptor of another process, which takes the right to trace it. */
   public static int copyFrom(long process, int descriptor) throws IOException {
-    long handle = FilesAt.checked(LibC.INSTANCE.syscall(SYS_PIDFD_OPEN, process, 0, 0, 0, 0, 0));
+    long handle =
+        FilesAt.checked(LibC.INSTANCE.syscall(Syscalls.PIDFD_OPEN, process, 0, 0, 0, 0, 0));
     try {
-      long copy = LibC.INSTANCE.syscall(SYS_PIDFD_GETFD, handle, descriptor, 0, 0, 0, 0);
+      long copy = LibC.INSTANCE.syscall(Syscalls.PIDFD_GETFD, handle, descriptor, 0, 0, 0, 0);
       return (int) FilesAt.checked(copy);
     } finally {
       LibC.INSTANCE.close((int) handle);
@@ -142,7 +139,7 @@ public final class Descriptors {
   }
 
   private static void move(int from, int to) throws IOException {
-    if (LibC.INSTANCE.syscall(SYS_DUP3, from, to, 0, 0, 0, 0) < 0) {
+    if (LibC.INSTANCE.syscall(Syscalls.DUP3, from, to, 0, 0, 0, 0) < 0) {
       throw new IOException("cannot replace descriptor " + to + ": errno " + LibC.errno());
     }
   }
@@ -167,11 +164,11 @@ public final class Descriptors {
   public static void isolateThread(int kept) {
     LibC c = LibC.INSTANCE;
     int unused = c.open("", 0, 0); // fails, and loads the classes for the later call
-    if (c.syscall(SYS_CLOSE_RANGE, kept + 1L, LAST, CLOSE_RANGE_UNSHARE, 0, 0, 0) != 0) {
+    if (c.syscall(Syscalls.CLOSE_RANGE, kept + 1L, LAST, CLOSE_RANGE_UNSHARE, 0, 0, 0) != 0) {
       return;
     }
     if (kept != NONE) {
-      c.syscall(SYS_CLOSE_RANGE, 0, kept - 1L, 0, 0, 0, 0);
+      c.syscall(Syscalls.CLOSE_RANGE, 0, kept - 1L, 0, 0, 0, 0);
     }
     for (int standard = STDIN; standard <= STDERR; standard++) {
       unused = c.open("/dev/null", LibC.O_RDWR, 0);

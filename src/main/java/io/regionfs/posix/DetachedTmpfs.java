@@ -9,9 +9,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DetachedTmpfs implements AutoCloseable {
   private static final LibC C = LibC.INSTANCE;
-  private static final int FSOPEN = 430;
-  private static final int FSCONFIG = 431;
-  private static final int FSMOUNT = 432;
   private static final int CLOSE_ON_EXEC = 1;
   private static final int SET_STRING = 1;
   private static final int CREATE = 6;
@@ -30,7 +27,7 @@ public final class DetachedTmpfs implements AutoCloseable {
    */
   public static @Nullable DetachedTmpfs mount(boolean hugePages) {
     long type = Memory.allocateText("tmpfs");
-    int context = (int) C.syscall(FSOPEN, type, CLOSE_ON_EXEC, 0, 0, 0, 0);
+    int context = (int) C.syscall(Syscalls.FSOPEN, type, CLOSE_ON_EXEC, 0, 0, 0, 0);
     Memory.free(type);
     if (context < 0) {
       return null;
@@ -41,9 +38,11 @@ public final class DetachedTmpfs implements AutoCloseable {
           set(context, "mode", "0700")
               && set(context, "size", "0")
               && set(context, "nr_inodes", "0")
-              && C.syscall(FSCONFIG, context, CREATE, 0, 0, 0, 0) == 0;
+              && C.syscall(Syscalls.FSCONFIG, context, CREATE, 0, 0, 0, 0) == 0;
       long root =
-          created ? C.syscall(FSMOUNT, context, CLOSE_ON_EXEC, NO_SUID_NO_DEVICES, 0, 0, 0) : -1;
+          created
+              ? C.syscall(Syscalls.FSMOUNT, context, CLOSE_ON_EXEC, NO_SUID_NO_DEVICES, 0, 0, 0)
+              : -1;
       return root < 0 ? null : new DetachedTmpfs((int) root);
     } finally {
       C.close(context);
@@ -54,7 +53,7 @@ public final class DetachedTmpfs implements AutoCloseable {
     long key = Memory.allocateText(option);
     long text = Memory.allocateText(value);
     try {
-      return C.syscall(FSCONFIG, context, SET_STRING, key, text, 0, 0) == 0;
+      return C.syscall(Syscalls.FSCONFIG, context, SET_STRING, key, text, 0, 0) == 0;
     } finally {
       Memory.free(key);
       Memory.free(text);

@@ -1,5 +1,6 @@
 package io.regionfs.posix;
 
+import io.regionfs.model.Errno;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -21,21 +22,12 @@ public final class FilesAt {
   public static final int O_EXCL = 0200;
   public static final int O_NOFOLLOW = Architecture.choose(0400000, 0100000);
   public static final int O_PATH = 010000000;
-  public static final int ENOENT = 2;
-  public static final int EEXIST = 17;
-  public static final int ENOTDIR = 20;
-  public static final int ENODATA = 61;
-  public static final int EOPNOTSUPP = 95;
 
-  public static final int ENXIO = 6;
-  private static final int EINVAL = 22;
-  private static final int ERANGE = 34;
   private static final int RENAME_NOREPLACE = 1;
   public static final int AT_FDCWD = -100;
   private static final int AT_SYMLINK_NOFOLLOW = 0x100;
   private static final int AT_REMOVEDIR = 0x200;
   private static final int AT_EACCESS = 0x200;
-  private static final int FACCESSAT2 = 439;
   private static final int STATX_BASIC_STATS = 0x7ff;
   private static final int AT_STATX_FORCE_SYNC = 0x2000;
   private static final int LISTED_BYTES = 64 << 10;
@@ -102,7 +94,7 @@ public final class FilesAt {
   /** EINVAL for a NUL byte, at which the kernel would end the name and so use another file. */
   private static byte[] bytes(String text) throws SystemCallException {
     if (text.indexOf(0) >= 0) {
-      throw new SystemCallException(EINVAL, "a name contains a NUL byte");
+      throw new SystemCallException(Errno.EINVAL.code(), "a name contains a NUL byte");
     }
     byte[] bytes = text.getBytes(StandardCharsets.ISO_8859_1);
     return Arrays.copyOf(bytes, bytes.length + 1);
@@ -180,7 +172,7 @@ public final class FilesAt {
     try {
       return stat(directory, path);
     } catch (SystemCallException e) {
-      if (e.errno() == ENOENT || e.errno() == ENOTDIR) {
+      if (e.errno() == Errno.ENOENT.code() || e.errno() == Errno.ENOTDIR.code()) {
         return null;
       }
       throw e;
@@ -193,7 +185,7 @@ public final class FilesAt {
     long buffer = Memory.allocate(LISTED_BYTES);
     try {
       while (true) {
-        int number = Architecture.choose(217, 61);
+        long number = Syscalls.GETDENTS64;
         long length =
             checked(LibC.INSTANCE.syscall(number, directory, buffer, LISTED_BYTES, 0, 0, 0));
         if (length == 0) {
@@ -239,7 +231,7 @@ public final class FilesAt {
             | ((major & 0xfffL) << 8)
             | ((minor & 0xffffff00L) << 12)
             | ((major & 0xfffff000L) << 32);
-    checked(CALLS.syscall(Architecture.choose(259, 33), directory, bytes(path), mode, device));
+    checked(CALLS.syscall(Syscalls.MKNODAT, directory, bytes(path), mode, device));
   }
 
   public static void makeSymlink(String target, int directory, String path)
@@ -261,7 +253,7 @@ public final class FilesAt {
     if (CALLS.renameat2(from, bytes(old), directory, bytes(path), flags) == 0) {
       return;
     }
-    if (replace || LibC.errno() != EINVAL) {
+    if (replace || LibC.errno() != Errno.EINVAL.code()) {
       throw failure();
     }
     // The filesystem does not know the flag, as NFS.
@@ -333,19 +325,22 @@ public final class FilesAt {
   /** Whether the directory's filesystem says that it does not support such an attribute. */
   public static boolean lacksXattr(int directory, String name) throws SystemCallException {
     return CALLS.lgetxattr(whole(directory, "."), bytes(name), new byte[1], 0) < 0
-        && LibC.errno() == EOPNOTSUPP;
+        && LibC.errno() == Errno.EOPNOTSUPP.code();
   }
 
   /** As access(2) for an open file, with the effective ids of this thread. False on any error. */
   public static boolean mayAccess(int descriptor, int bits) {
-    return CALLS.syscall(FACCESSAT2, descriptor, new byte[1], bits, AT_EACCESS | LibC.AT_EMPTY_PATH)
+    return CALLS.syscall(
+            Syscalls.FACCESSAT2, descriptor, new byte[1], bits, AT_EACCESS | LibC.AT_EMPTY_PATH)
         == 0;
   }
 
   /** The same for a name. Returns 0, or the number of the error. */
   public static int access(int directory, String name, int bits) throws SystemCallException {
     int flags = AT_EACCESS | AT_SYMLINK_NOFOLLOW;
-    return CALLS.syscall(FACCESSAT2, directory, bytes(name), bits, flags) == 0 ? 0 : LibC.errno();
+    return CALLS.syscall(Syscalls.FACCESSAT2, directory, bytes(name), bits, flags) == 0
+        ? 0
+        : LibC.errno();
   }
 
   /** Fills a buffer and returns how much there is. */
@@ -357,13 +352,13 @@ public final class FilesAt {
   private static byte @Nullable [] answer(Question question) throws SystemCallException {
     byte[] buffer = new byte[USUAL_XATTR_BYTES];
     long length = question.ask(buffer, buffer.length);
-    if (length < 0 && LibC.errno() == ERANGE) {
+    if (length < 0 && LibC.errno() == Errno.ERANGE.code()) {
       buffer = new byte[MOST_XATTR_BYTES];
       length = question.ask(buffer, buffer.length);
     }
     if (length < 0) {
       int errno = LibC.errno();
-      if (errno == ENODATA || errno == EOPNOTSUPP) {
+      if (errno == Errno.ENODATA.code() || errno == Errno.EOPNOTSUPP.code()) {
         return null;
       }
       throw failure(errno);
@@ -381,7 +376,7 @@ public final class FilesAt {
       throws SystemCallException {
     if (CALLS.lremovexattr(whole(directory, path), bytes(name)) < 0) {
       int errno = LibC.errno();
-      if (errno != ENODATA && errno != EOPNOTSUPP) {
+      if (errno != Errno.ENODATA.code() && errno != Errno.EOPNOTSUPP.code()) {
         throw failure(errno);
       }
     }

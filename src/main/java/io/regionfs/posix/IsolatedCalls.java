@@ -1,5 +1,6 @@
 package io.regionfs.posix;
 
+import io.regionfs.model.Errno;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.threads.ThreadPool;
@@ -23,8 +24,6 @@ import org.jspecify.annotations.Nullable;
  * in further calls of this object. Thread-safe.
  */
 public final class IsolatedCalls implements AutoCloseable {
-  private static final long SYS_CLOSE = Architecture.choose(3, 57);
-  private static final int EBADF = 9;
   private static final int SPARE_THREADS = 4;
 
   /**
@@ -82,7 +81,8 @@ public final class IsolatedCalls implements AutoCloseable {
     } catch (IOException e) {
       thread = Path.of("/proc/self/task/" + LibC.INSTANCE.gettid());
     }
-    long unused = make(SYS_CLOSE, -1, 0, 0, 0, 0); // fails, and loads all classes that a call needs
+    long unused =
+        make(Syscalls.CLOSE, -1, 0, 0, 0, 0); // fails, and loads all classes that a call needs
     Descriptors.isolateThread(kept);
     return thread + "/fd/";
   }
@@ -113,7 +113,7 @@ public final class IsolatedCalls implements AutoCloseable {
     try {
       isolated.makers.execute(task);
     } catch (RejectedExecutionException closed) {
-      return -EBADF;
+      return -Errno.EBADF.code();
     }
     return result.join();
   }

@@ -146,7 +146,7 @@ public interface LibC {
   long getxattr(long path, long name, long value, long bytes);
 
   default int gettid() {
-    return (int) syscall(Architecture.choose(186, 178), 0, 0, 0, 0, 0, 0); // not in glibc 2.28
+    return (int) syscall(Syscalls.GETTID, 0, 0, 0, 0, 0, 0); // not in glibc 2.28
   }
 
   int getuid();
@@ -232,12 +232,12 @@ public interface LibC {
    * @return the address, or −1
    */
   default long mmap(long address, long length, int protection, int flags, int fd, long offset) {
-    return syscall(Architecture.choose(9, 222), address, length, protection, flags, fd, offset);
+    return syscall(Syscalls.MMAP, address, length, protection, flags, fd, offset);
   }
 
   /** splice(2), in the same way. Neither end may be a file with a position of its own. */
   default long splice(int from, int to, long bytes, int flags) {
-    return syscall(Architecture.choose(275, 76), from, 0, to, 0, bytes, flags);
+    return syscall(Syscalls.SPLICE, from, 0, to, 0, bytes, flags);
   }
 
   /** errno of this thread's last call. */

@@ -1,5 +1,6 @@
 package io.regionfs.posix;
 
+import io.regionfs.model.Errno;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,8 +14,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class OwnTmpfs {
   private static final Logger LOG = LoggerFactory.getLogger(OwnTmpfs.class);
-  private static final int EPERM = 1;
-  private static final int EINVAL = 22;
 
   private OwnTmpfs() {}
 
@@ -50,7 +49,7 @@ public final class OwnTmpfs {
       Files.createDirectories(directory);
     }
     int errno = attach(directory, flags, options + huge);
-    if (errno == EINVAL && !huge.isEmpty()) {
+    if (errno == Errno.EINVAL.code() && !huge.isEmpty()) {
       errno = attach(directory, flags, options);
     }
     if (errno == 0) {
@@ -61,7 +60,7 @@ public final class OwnTmpfs {
       return true;
     }
     Files.deleteIfExists(directory);
-    if (errno == EPERM) {
+    if (errno == Errno.EPERM.code()) {
       return false;
     }
     throw new IOException("cannot mount a tmpfs at " + directory + ": errno " + errno);

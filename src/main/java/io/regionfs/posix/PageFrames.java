@@ -12,7 +12,6 @@ public final class PageFrames implements AutoCloseable {
   public static final long INCOMPLETE = 0;
 
   private static final LibC C = LibC.INSTANCE;
-  private static final long SYS_MINCORE = Architecture.choose(27, 232);
   private static final long PRESENT = 1L << 63;
   private static final long FRAME = (1L << 55) - 1;
   private static final int PAGES_PER_CALL = 4096;
@@ -51,7 +50,8 @@ public final class PageFrames implements AutoCloseable {
   }
 
   private boolean exist(long address, int pages) {
-    if (C.syscall(SYS_MINCORE, address, (long) pages * KernelPage.BYTES, scratch, 0, 0, 0) != 0) {
+    if (C.syscall(Syscalls.MINCORE, address, (long) pages * KernelPage.BYTES, scratch, 0, 0, 0)
+        != 0) {
       return false;
     }
     for (int i = 0; i < pages; i++) {

@@ -19,7 +19,6 @@ import org.slf4j.LoggerFactory;
 public final class ProcessWatch implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ProcessWatch.class);
   private static final LibC C = LibC.INSTANCE;
-  private static final int PIDFD_OPEN = 434;
   private static final int NO_DESCRIPTOR = -1;
   private static final int POLLFD_BYTES = 8;
   private static final short POLLIN = 1;
@@ -52,7 +51,7 @@ public final class ProcessWatch implements AutoCloseable {
    * @param start as {@link Processes#startOf} gave it
    */
   public void watch(int pid, long start, Runnable ended) {
-    int descriptor = (int) C.syscall(PIDFD_OPEN, pid, 0, 0, 0, 0, 0);
+    int descriptor = (int) C.syscall(Syscalls.PIDFD_OPEN, pid, 0, 0, 0, 0, 0);
     Watched one = new Watched(pid, start, descriptor < 0 ? NO_DESCRIPTOR : descriptor, ended);
     // Check this after opening the descriptor, which may be that of a later process with the same
     // number.

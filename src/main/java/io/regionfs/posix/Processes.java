@@ -1,5 +1,6 @@
 package io.regionfs.posix;
 
+import io.regionfs.model.Errno;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -15,7 +16,6 @@ public final class Processes {
   private static final int STDIN = 0;
   private static final int STDOUT = 1;
   private static final int STDERR = 2;
-  private static final int ESRCH = 3;
 
   private Processes() {}
 
@@ -55,7 +55,7 @@ public final class Processes {
       String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", 13);
       return new ThreadState(fields[0].charAt(0), Long.parseLong(fields[11]));
     } catch (IOException endedOrHidden) {
-      return thread == 0 || LibC.INSTANCE.kill(thread, 0) == 0 || LibC.errno() != ESRCH
+      return thread == 0 || LibC.INSTANCE.kill(thread, 0) == 0 || LibC.errno() != Errno.ESRCH.code()
           ? ThreadState.HIDDEN
           : ThreadState.ENDED;
     }

@@ -4,15 +4,13 @@ package io.regionfs.posix;
 public final class ResourceLimits {
   public static final int MEMLOCK = 8;
 
-  private static final long SYS_PRLIMIT64 = Architecture.choose(302, 261);
-
   private ResourceLimits() {}
 
   /** The present limit of this process; Long.MAX_VALUE if it has none. */
   static long soft(int resource) {
     long limits = Memory.allocate(2 * Long.BYTES);
     try {
-      boolean known = LibC.INSTANCE.syscall(SYS_PRLIMIT64, 0, resource, 0, limits, 0, 0) == 0;
+      boolean known = LibC.INSTANCE.syscall(Syscalls.PRLIMIT64, 0, resource, 0, limits, 0, 0) == 0;
       long soft = known ? Memory.getLong(limits) : -1;
       return soft < 0 ? Long.MAX_VALUE : soft;
     } finally {
@@ -24,9 +22,9 @@ public final class ResourceLimits {
   public static void raise(int resource) {
     long limits = Memory.allocate(2 * Long.BYTES);
     try {
-      if (LibC.INSTANCE.syscall(SYS_PRLIMIT64, 0, resource, 0, limits, 0, 0) == 0) {
+      if (LibC.INSTANCE.syscall(Syscalls.PRLIMIT64, 0, resource, 0, limits, 0, 0) == 0) {
         Memory.putLong(limits, Memory.getLong(limits + Long.BYTES));
-        long unused = LibC.INSTANCE.syscall(SYS_PRLIMIT64, 0, resource, limits, 0, 0, 0);
+        long unused = LibC.INSTANCE.syscall(Syscalls.PRLIMIT64, 0, resource, limits, 0, 0, 0);
       }
     } finally {
       Memory.free(limits);

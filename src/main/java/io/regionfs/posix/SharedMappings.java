@@ -1,5 +1,6 @@
 package io.regionfs.posix;
 
+import io.regionfs.model.Errno;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -16,7 +17,6 @@ import java.util.OptionalLong;
  * <p>Source: PROCMAP_QUERY in linux/fs.h, from Linux 6.11.
  */
 public final class SharedMappings {
-  private static final int ENOENT = 2;
   private static final long PROCMAP_QUERY = 0xC0686611L;
   private static final long SHARED = 0x08;
   private static final long COVERING_OR_NEXT = 0x10;
@@ -82,7 +82,7 @@ public final class SharedMappings {
         }
         Memory.putLong(query + ADDRESS, Memory.getLong(query + END));
       }
-      return LibC.errno() != ENOENT;
+      return LibC.errno() != Errno.ENOENT.code();
     } finally {
       Memory.free(query);
       LibC.INSTANCE.close(maps);

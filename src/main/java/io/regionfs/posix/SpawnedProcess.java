@@ -1,5 +1,6 @@
 package io.regionfs.posix;
 
+import io.regionfs.model.Errno;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,7 +33,6 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
   private static final int STRUCT_BYTES = 512;
 
   private static final short SETSIGDEF_AND_SETSIGMASK = 4 | 8;
-  private static final int EINTR = 4;
 
   /** Other threads may open so many descriptors while the child is prepared. */
   private static final int SPARE_DESCRIPTORS = 1024;
@@ -165,7 +165,7 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
   private static int collect(int pid) {
     int[] status = new int[1];
     while (CALLS.waitpid(pid, status, 0) < 0) {
-      if (LibC.errno() != EINTR) {
+      if (LibC.errno() != Errno.EINTR.code()) {
         throw new IllegalStateException("the exit code of process " + pid + " is lost");
       }
     }

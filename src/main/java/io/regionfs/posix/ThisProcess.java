@@ -12,11 +12,6 @@ import java.util.Map;
  * directory, and adopt orphans. Source: exit_group(2), execve(2), prctl(2), wait4(2).
  */
 public final class ThisProcess {
-  private static final long EXIT_GROUP = Architecture.choose(231, 94);
-  private static final long EXECVE = Architecture.choose(59, 221);
-  private static final long CHDIR = Architecture.choose(80, 49);
-  private static final long PRCTL = Architecture.choose(157, 167);
-  private static final long WAIT4 = Architecture.choose(61, 260);
   private static final long PR_SET_CHILD_SUBREAPER = 36;
   private static final long WNOHANG = 1;
   private static final long NANOS_PER_TICK = 10_000_000;
@@ -25,7 +20,7 @@ public final class ThisProcess {
 
   /** Unlike {@link Runtime#halt}, this does not wait for threads that are in system calls. */
   public static void exitAtOnce(int code) {
-    LibC.INSTANCE.syscall(EXIT_GROUP, code, 0, 0, 0, 0, 0);
+    LibC.INSTANCE.syscall(Syscalls.EXIT_GROUP, code, 0, 0, 0, 0, 0);
   }
 
   /**
@@ -35,21 +30,21 @@ public final class ThisProcess {
   public static void leave(Path mountPoint) {
     if (Path.of("").toAbsolutePath().startsWith(mountPoint)) {
       long root = Memory.allocateText("/");
-      LibC.INSTANCE.syscall(CHDIR, root, 0, 0, 0, 0, 0);
+      LibC.INSTANCE.syscall(Syscalls.CHDIR, root, 0, 0, 0, 0, 0);
       Memory.free(root);
     }
   }
 
   /** Whether descendants whose parents end become children of this process, instead of init. */
   public static void adoptOrphans(boolean adopts) {
-    LibC.INSTANCE.syscall(PRCTL, PR_SET_CHILD_SUBREAPER, adopts ? 1 : 0, 0, 0, 0, 0);
+    LibC.INSTANCE.syscall(Syscalls.PRCTL, PR_SET_CHILD_SUBREAPER, adopts ? 1 : 0, 0, 0, 0, 0);
   }
 
   /**
    * Frees an adopted child if it is a zombie. Java does that only for those that it has started.
    */
   public static void collectIfEnded(long child) {
-    LibC.INSTANCE.syscall(WAIT4, child, 0, WNOHANG, 0, 0, 0);
+    LibC.INSTANCE.syscall(Syscalls.WAIT4, child, 0, WNOHANG, 0, 0, 0);
   }
 
   /** The program keeps only stdin, stdout and stderr. Returns only if it cannot be started. */
@@ -59,7 +54,13 @@ public final class ThisProcess {
         environment.entrySet().stream().map(one -> one.getKey() + "=" + one.getValue()).toList();
     Descriptors.closeOthersOnExec();
     LibC.INSTANCE.syscall(
-        EXECVE, Memory.allocateText(program), strings(arguments), strings(variables), 0, 0, 0);
+        Syscalls.EXECVE,
+        Memory.allocateText(program),
+        strings(arguments),
+        strings(variables),
+        0,
+        0,
+        0);
   }
 
   private static long strings(List<String> texts) {

@@ -5,6 +5,7 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.SearchPaths;
+import io.regionfs.posix.Syscalls;
 import io.regionfs.posix.Threads;
 import io.regionfs.threads.DaemonThreads;
 import java.io.File;
@@ -53,12 +54,9 @@ public final class Watchdog implements AutoCloseable {
   private static final String CONNECTIONS = "/sys/fs/fuse/connections";
   private static final int STDOUT = 1;
 
-  /** System calls and their arguments. Source: linux/mount.h. */
-  private static final long FSOPEN = 430;
-
-  private static final long FSCONFIG = 431;
-  private static final long FSMOUNT = 432;
+  /** Arguments of fsopen(2) and its relatives. Source: linux/mount.h. */
   private static final long CLOEXEC = 1;
+
   private static final long CMD_CREATE = 6;
 
   /**
@@ -237,15 +235,15 @@ public final class Watchdog implements AutoCloseable {
     byte[] type = "fusectl\0".getBytes(StandardCharsets.US_ASCII);
     long name = Memory.allocate(type.length);
     Memory.put(name, type, 0, type.length);
-    long context = LibC.INSTANCE.syscall(FSOPEN, name, CLOEXEC, 0, 0, 0, 0);
+    long context = LibC.INSTANCE.syscall(Syscalls.FSOPEN, name, CLOEXEC, 0, 0, 0, 0);
     Memory.free(name);
     if (context < 0) {
       return -1;
     }
     long mount =
-        LibC.INSTANCE.syscall(FSCONFIG, context, CMD_CREATE, 0, 0, 0, 0) < 0
+        LibC.INSTANCE.syscall(Syscalls.FSCONFIG, context, CMD_CREATE, 0, 0, 0, 0) < 0
             ? -1
-            : LibC.INSTANCE.syscall(FSMOUNT, context, CLOEXEC, 0, 0, 0, 0);
+            : LibC.INSTANCE.syscall(Syscalls.FSMOUNT, context, CLOEXEC, 0, 0, 0, 0);
     LibC.INSTANCE.close((int) context);
     return (int) mount;
   }

@@ -23,7 +23,6 @@ public final class BackingFiles {
   private static final int NAME_DIGITS = 16;
   private static final LibC C = LibC.INSTANCE;
 
-  private static final int EMFILE = 24;
   private static final int MADV_HUGEPAGE = 14;
 
   private final Path directory;
@@ -424,7 +423,7 @@ public final class BackingFiles {
   public static FsException failure(String call, InodeId inode) {
     int code = LibC.errno();
     String detail = call + " of the memory of region " + inode + " failed with errno " + code;
-    Errno errno = code == EMFILE ? Errno.ENFILE : Errno.of(code);
+    Errno errno = code == Errno.EMFILE.code() ? Errno.ENFILE : Errno.of(code);
     return switch (errno) {
       case ENOSPC, ENOMEM, EFBIG -> new FsException(errno, detail);
       // Not EMFILE, which would blame the limit of the program.

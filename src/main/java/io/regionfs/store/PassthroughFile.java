@@ -7,9 +7,9 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Syscalls;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,7 +33,6 @@ final class PassthroughFile implements AutoCloseable {
     C.signal(LibC.SIGIO, LibC.SIG_IGN);
   }
 
-  private static final long SYS_PWRITEV2 = Architecture.choose(328, 287);
   private static final long RWF_APPEND = 0x10;
 
   /**
@@ -218,7 +217,7 @@ final class PassthroughFile implements AutoCloseable {
       Memory.putLong(vector + Long.BYTES, length);
       long count;
       do {
-        count = C.syscall(SYS_PWRITEV2, fd, vector, 1, AT_POSITION, 0, RWF_APPEND);
+        count = C.syscall(Syscalls.PWRITEV2, fd, vector, 1, AT_POSITION, 0, RWF_APPEND);
       } while (count < 0 && LibC.errno() == Errno.EINTR.code());
       check("pwritev2", count);
       if (count < length) {

@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.Name;
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Syscalls;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
@@ -18,7 +18,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class RenamePathsTest {
-  private static final int RENAMEAT = Architecture.choose(264, 38);
 
   private final ByteBuffer arguments = ByteBuffer.allocateDirect(64);
 
@@ -34,7 +33,7 @@ class RenamePathsTest {
 
   private static Optional<RenamePaths> read(int from, long source, int to, long target) {
     return RenamePaths.of(
-        LibC.INSTANCE.gettid(), new SystemCall(RENAMEAT, from, source, to, target, 0));
+        LibC.INSTANCE.gettid(), new SystemCall(Syscalls.RENAMEAT, from, source, to, target, 0));
   }
 
   @ParameterizedTest

@@ -2,6 +2,7 @@ package io.regionfs.fuse;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.posix.Syscalls;
 import org.junit.jupiter.api.Test;
 
 /** What /proc/PID/syscall says. */
@@ -13,10 +14,10 @@ class SystemCallTest {
 
   @Test
   void theDescriptorThatIsReadForOthers() {
-    assertThat(splicedFrom(SystemCall.SENDFILE)).isEqualTo(3);
-    assertThat(splicedFrom(SystemCall.SPLICE)).isEqualTo(4);
-    assertThat(splicedFrom(SystemCall.COPY_FILE_RANGE)).isEqualTo(4);
-    assertThat(splicedFrom(SystemCall.IO_SUBMIT)).isEqualTo(-1);
+    assertThat(splicedFrom(Syscalls.SENDFILE)).isEqualTo(3);
+    assertThat(splicedFrom(Syscalls.SPLICE)).isEqualTo(4);
+    assertThat(splicedFrom(Syscalls.COPY_FILE_RANGE)).isEqualTo(4);
+    assertThat(splicedFrom(Syscalls.IO_SUBMIT)).isEqualTo(-1);
   }
 
   @Test

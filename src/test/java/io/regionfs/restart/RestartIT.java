@@ -13,10 +13,10 @@ import io.regionfs.admin.RestartMessages;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.mount.Remount;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.Syscalls;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.FabricUnderTest;
 import io.regionfs.testing.cluster.Shell;
@@ -40,7 +40,6 @@ class RestartIT {
   private static final int SIGTERM = 15;
   private static final int SIGCONT = 18;
   private static final int SIGSTOP = 19;
-  private static final int UTIMENSAT = Architecture.choose(280, 88);
 
   private final ClusterFixture mounts = new ClusterFixture();
   private final Path mnt = mounts.newMountPoint("mnt");
@@ -153,7 +152,7 @@ class RestartIT {
         Files.newDirectoryStream(Path.of("/proc/" + node + "/task"))) {
       for (Path thread : threads) {
         if (Files.readString(thread.resolve("stat")).contains(") D ")
-            && Files.readString(thread.resolve("syscall")).startsWith(UTIMENSAT + " ")
+            && Files.readString(thread.resolve("syscall")).startsWith(Syscalls.UTIMENSAT + " ")
             && !Files.readString(thread.resolve("wchan")).contains("request")) {
           return true;
         }

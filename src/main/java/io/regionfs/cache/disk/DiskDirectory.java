@@ -1,5 +1,6 @@
 package io.regionfs.cache.disk;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.FilesystemStat;
@@ -30,7 +31,6 @@ public final class DiskDirectory implements AutoCloseable {
   static final String USAGE = "usage.regionfs";
 
   private static final int AS_DIRECTORY = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
-  private static final int ENOTEMPTY = 39;
   private static final Pattern IN_MEMORY = Pattern.compile("(dev)?tmpfs|ramfs|hugetlbfs");
   private static final Pattern OF_NETWORK =
       Pattern.compile(
@@ -91,7 +91,7 @@ public final class DiskDirectory implements AutoCloseable {
     try {
       return FilesAt.open(directory, path, flags, 0);
     } catch (SystemCallException e) {
-      if (e.errno() != FilesAt.ENOENT) {
+      if (e.errno() != Errno.ENOENT.code()) {
         throw e;
       }
       return -1;
@@ -173,7 +173,9 @@ public final class DiskDirectory implements AutoCloseable {
     try {
       FilesAt.remove(directory, path, isDirectory);
     } catch (SystemCallException e) {
-      if (e.errno() != FilesAt.ENOENT && e.errno() != ENOTEMPTY && e.errno() != FilesAt.ENOTDIR) {
+      if (e.errno() != Errno.ENOENT.code()
+          && e.errno() != Errno.ENOTEMPTY.code()
+          && e.errno() != Errno.ENOTDIR.code()) {
         throw e;
       }
     }

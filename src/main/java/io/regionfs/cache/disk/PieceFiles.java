@@ -3,10 +3,10 @@ package io.regionfs.cache.disk;
 import static io.regionfs.cache.disk.PieceBuffer.BLOCK_BYTES;
 import static io.regionfs.cache.disk.PieceBuffer.CHUNK_BYTES;
 
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Syscalls;
 import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -32,7 +32,6 @@ public final class PieceFiles implements PieceStore {
 
   private static final Duration USE_PRECISION = Duration.ofMinutes(1);
   private static final int POSIX_FADV_DONTNEED = 4;
-  private static final int FDATASYNC = Architecture.choose(75, 83);
 
   private final Environment environment;
   private final Path directory;
@@ -136,7 +135,7 @@ public final class PieceFiles implements PieceStore {
       done += checked(LibC.INSTANCE.pwrite(file, piece.header + done, piece.bytes() - done, done));
     }
     if (!direct) { // only clean pages can be dropped
-      long unused = checked(LibC.INSTANCE.syscall(FDATASYNC, file, 0, 0, 0, 0, 0));
+      long unused = checked(LibC.INSTANCE.syscall(Syscalls.FDATASYNC, file, 0, 0, 0, 0, 0));
     }
     noteUse(file);
   }

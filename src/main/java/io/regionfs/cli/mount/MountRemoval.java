@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.cli.lookup.RootsMounts;
 import io.regionfs.cli.output.WorkDisplay;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.Fusermount;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountTable;
@@ -22,8 +23,6 @@ import java.util.function.BooleanSupplier;
 
 /** Unmounts, by the system call or by fusermount, depending on what the user may do. */
 public final class MountRemoval {
-  private static final int EPERM = 1;
-  private static final int EBUSY = 16;
   private static final long POLL_MILLIS = 20;
   private static final Duration DEADLINE = Duration.ofSeconds(60);
 
@@ -37,7 +36,7 @@ public final class MountRemoval {
     ThisProcess.leave(mountPoint);
     if (LibC.INSTANCE.umount2(mountPoint.toString(), lazy ? LibC.MNT_DETACH : 0) != 0) {
       int errno = LibC.errno();
-      if (errno == EPERM) {
+      if (errno == Errno.EPERM.code()) {
         if (RootsMounts.all().stream().anyMatch(node -> node.mountPoint().equals(mountPoint))) {
           throw new CommandException(
               "permission denied: root has mounted " + mountPoint + ", so unmount it as root");
@@ -45,7 +44,7 @@ public final class MountRemoval {
         fusermount(mountPoint, lazy);
         return;
       }
-      throw errno == EBUSY
+      throw errno == Errno.EBUSY.code()
           ? busy(mountPoint)
           : new CommandException("cannot unmount " + mountPoint + ": error " + errno);
     }

@@ -6,6 +6,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fuse.cache.notices.SizeNotices;
 import io.regionfs.fuse.protocol.FuseChannel;
+import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.restart.HandleRecords;
 import java.util.HashMap;
@@ -32,7 +33,6 @@ public final class PassThrough {
   public static final int NONE = 0;
 
   private static final Logger LOG = LoggerFactory.getLogger(PassThrough.class);
-  private static final int EBADF = 9;
   private static final int NO_FILE = -1;
 
   private final FuseChannel channel;
@@ -92,8 +92,10 @@ public final class PassThrough {
   public void begin() {
     int errno = -channel.openBacking(NO_FILE);
     LOG.debug(
-        "The kernel {} use files itself (errno {})", errno == EBADF ? "can" : "cannot", errno);
-    fileSystem.passThroughUsable(errno == EBADF);
+        "The kernel {} use files itself (errno {})",
+        errno == Errno.EBADF.code() ? "can" : "cannot",
+        errno);
+    fileSystem.passThroughUsable(errno == Errno.EBADF.code());
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.regionfs.fuse.transport;
 
 import io.regionfs.fuse.protocol.FuseChannel;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import org.slf4j.Logger;
@@ -12,12 +13,6 @@ public final class DeviceChannel implements FuseChannel {
   static final int NONE = -2;
 
   private static final Logger LOG = LoggerFactory.getLogger(DeviceChannel.class);
-  private static final int ENOENT = 2;
-  private static final int EINTR = 4;
-  private static final int EBADF = 9;
-  private static final int EAGAIN = 11;
-  private static final int ENODEV = 19;
-  private static final int ECONNABORTED = 103;
 
   /** FUSE_DEV_IOC_BACKING_OPEN, with a struct fuse_backing_map: descriptor, flags, padding. */
   private static final long BACKING_OPEN = 0x4010E501L;
@@ -74,14 +69,16 @@ public final class DeviceChannel implements FuseChannel {
         return (int) bytes;
       }
       int errno = LibC.errno();
-      if (errno == EAGAIN) {
+      if (errno == Errno.EAGAIN.code()) {
         return NONE;
       }
       // ENOENT: the request was interrupted before this thread received it.
-      if (errno == ENOENT || errno == EINTR) {
+      if (errno == Errno.ENOENT.code() || errno == Errno.EINTR.code()) {
         continue;
       }
-      if (errno != ENODEV && errno != ECONNABORTED && errno != EBADF) {
+      if (errno != Errno.ENODEV.code()
+          && errno != Errno.ECONNABORTED.code()
+          && errno != Errno.EBADF.code()) {
         LOG.error("Cannot read requests from /dev/fuse (errno {}): the mount ends", errno);
       }
       return END;
@@ -94,7 +91,9 @@ public final class DeviceChannel implements FuseChannel {
       return true;
     }
     int errno = LibC.errno();
-    if (errno != ENOENT && errno != ENODEV && errno != ECONNABORTED) {
+    if (errno != Errno.ENOENT.code()
+        && errno != Errno.ENODEV.code()
+        && errno != Errno.ECONNABORTED.code()) {
       LOG.warn("The kernel refused a reply (errno {}); the request ends with an error", errno);
     }
     return false;

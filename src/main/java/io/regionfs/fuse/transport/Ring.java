@@ -1,7 +1,9 @@
 package io.regionfs.fuse.transport;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Syscalls;
 import java.io.IOException;
 
 /**
@@ -10,8 +12,6 @@ import java.io.IOException;
  * Source: linux/io_uring.h, io_uring(7).
  */
 public final class Ring {
-  private static final int SETUP = 425;
-  private static final int ENTER = 426;
   private static final int SETUP_SQE128 = 1 << 10;
   private static final int PARAMETERS_BYTES = 120;
   private static final int SQ_OFFSETS = 40;
@@ -19,7 +19,6 @@ public final class Ring {
   private static final long SQES_AT = 0x10000000L;
   private static final int MAP_POPULATE = 0x8000;
   private static final int GETEVENTS = 1;
-  private static final int EINTR = 4;
   private static final int SQE_BYTES = 128;
   private static final int CQE_BYTES = 16;
   private static final LibC LIBC = LibC.INSTANCE;
@@ -102,7 +101,7 @@ public final class Ring {
     try {
       Memory.fill(parameters, PARAMETERS_BYTES, (byte) 0);
       Memory.putInt(parameters + 8, SETUP_SQE128);
-      fd = (int) LIBC.syscall(SETUP, entries, parameters, 0, 0, 0, 0);
+      fd = (int) LIBC.syscall(Syscalls.IO_URING_SETUP, entries, parameters, 0, 0, 0, 0);
       if (fd < 0) {
         throw new IOException("no io_uring can be made: errno " + LibC.errno());
       }
@@ -164,13 +163,14 @@ public final class Ring {
    */
   int enter(int completions) {
     while (true) {
-      long submitted = LIBC.syscall(ENTER, fd, unsubmitted, completions, GETEVENTS, 0, 0);
+      long submitted =
+          LIBC.syscall(Syscalls.IO_URING_ENTER, fd, unsubmitted, completions, GETEVENTS, 0, 0);
       if (submitted >= 0) {
         unsubmitted -= (int) submitted;
         return 0;
       }
       int errno = LibC.errno();
-      if (errno != EINTR) {
+      if (errno != Errno.EINTR.code()) {
         return errno;
       }
     }

@@ -9,6 +9,7 @@ import io.regionfs.fuse.protocol.ReplyLayout;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout;
 import io.regionfs.fuse.protocol.RequestLayout.Header;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
 import java.util.function.IntFunction;
@@ -45,9 +46,6 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
   private static final long ENTRY = 1;
   private static final long STOP = 2;
   private static final int ENTRIES = 4;
-  private static final int EIO = 5;
-  private static final int ENOTCONN = 107;
-  private static final int ECONNABORTED = 103;
 
   private final int fuse;
   private final int queue;
@@ -133,7 +131,7 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
         split();
         return true;
       }
-      if (result != -ENOTCONN && result != -ECONNABORTED) {
+      if (result != -Errno.ENOTCONN.code() && result != -Errno.ECONNABORTED.code()) {
         LOG.error("The kernel gives no more requests to queue {} (errno {})", queue, -result);
       }
       return false;
@@ -148,7 +146,7 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
     request.received(header, structEnd, bytes);
     owesReply = true;
     settled = false;
-    error = -EIO;
+    error = -Errno.EIO.code();
     payload = 0;
   }
 

@@ -11,8 +11,6 @@ import java.util.List;
 
 /** Finds the inodes that a query is about. */
 final class AffectedInodes {
-  private static final int ENOENT = Errno.ENOENT.code();
-  private static final int ENODATA = Errno.ENODATA.code();
 
   private AffectedInodes() {}
 
@@ -35,7 +33,7 @@ final class AffectedInodes {
       case LOOKUP -> keepable(namespace, query.getLookup().getParent(), reply);
       case LIST -> errno == 0 ? listed(query.getList().getDirectory(), reply) : List.of();
       case LINK_TARGET_OF, XATTR, XATTR_NAMES_OF ->
-          errno == 0 || errno == ENODATA ? in(query, reply) : List.of();
+          errno == 0 || errno == Errno.ENODATA.code() ? in(query, reply) : List.of();
       case ATTRIBUTES_OF ->
           errno == 0 && !reply.getAttributes().getAtHome() ? in(query, reply) : List.of();
       default -> List.of();
@@ -48,7 +46,7 @@ final class AffectedInodes {
           ? List.of(parent)
           : List.of(parent, lookedUp.getAttributes().getInode());
     }
-    boolean absent = lookedUp.getErrno() == ENOENT && namespace.isSettled(parent);
+    boolean absent = lookedUp.getErrno() == Errno.ENOENT.code() && namespace.isSettled(parent);
     return absent ? List.of(parent) : List.of();
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.store.checkpoint;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -112,7 +113,7 @@ final class CheckpointWriter implements AutoCloseable {
       long memory = 0;
       for (long at = 0; at < stat.size(); ) {
         long start = C.lseek(file, at, LibC.SEEK_DATA);
-        if (start < 0 && LibC.errno() != FilesAt.ENXIO) {
+        if (start < 0 && LibC.errno() != Errno.ENXIO.code()) {
           throw FilesAt.failure();
         }
         if (start < 0 || start >= stat.size()) {

@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.archive.Checksum;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -128,7 +129,7 @@ final class FileVersions implements AutoCloseable {
       return size;
     }
     long data = LibC.INSTANCE.lseek(file, from, LibC.SEEK_DATA);
-    if (data < 0 && LibC.errno() != FilesAt.ENXIO) {
+    if (data < 0 && LibC.errno() != Errno.ENXIO.code()) {
       throw FilesAt.failure();
     }
     return data < 0 ? size : data / BLOCK * BLOCK;

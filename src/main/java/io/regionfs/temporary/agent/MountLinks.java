@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -29,8 +30,6 @@ import java.util.Optional;
 final class MountLinks {
   /** In {@link #changes}, for a link that is followed. No link has this text. */
   static final String FOLLOWED = "";
-
-  private static final int EIO = 5;
 
   private final AgentCall.Source source;
   private final String givenMount;
@@ -83,7 +82,7 @@ final class MountLinks {
       }
       return Optional.empty();
     } catch (SystemCallException e) {
-      if (e.errno() == EIO) {
+      if (e.errno() == Errno.EIO.code()) {
         remark(name, "cannot be followed: " + e.getMessage());
       }
       return Optional.empty(); // nothing can be read behind it
@@ -138,7 +137,7 @@ final class MountLinks {
       var unused = FilesAt.stat(path);
       return true;
     } catch (SystemCallException e) {
-      return e.errno() == EIO;
+      return e.errno() == Errno.EIO.code();
     }
   }
 

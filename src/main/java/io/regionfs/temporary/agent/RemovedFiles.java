@@ -1,8 +1,8 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.archive.EvictionAttributes;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
-import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.nio.file.Files;
@@ -53,7 +53,7 @@ final class RemovedFiles {
         done.kept().add(name);
       }
     } catch (SystemCallException e) {
-      if (e.errno() != FilesAt.ENOENT) {
+      if (e.errno() != Errno.ENOENT.code()) {
         done.failures().add("cannot remove " + target.shown(name) + ": " + e.getMessage());
       }
     }

@@ -2,6 +2,7 @@ package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -244,7 +245,7 @@ final class TreeListing {
     try {
       int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
       boolean hole =
-          LibC.INSTANCE.lseek(file, 0, LibC.SEEK_DATA) < 0 && LibC.errno() == FilesAt.ENXIO;
+          LibC.INSTANCE.lseek(file, 0, LibC.SEEK_DATA) < 0 && LibC.errno() == Errno.ENXIO.code();
       LibC.INSTANCE.close(file);
       return hole;
     } catch (SystemCallException e) {

@@ -1,8 +1,8 @@
 package io.regionfs.verbs.disni;
 
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.Syscalls;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
 import java.util.List;
@@ -20,7 +20,6 @@ record SecondMapping(long address, long start, long mappedBytes) implements Auto
   private static final LibC C = LibC.INSTANCE;
   private static final int ATTEMPTS = 64;
   private static final int MAP_FIXED_NOREPLACE = 0x100000;
-  private static final int SYS_MREMAP = Architecture.choose(25, 216);
   private static final int MREMAP_MAYMOVE_FIXED = 1 | 2;
 
   /**
@@ -48,7 +47,7 @@ record SecondMapping(long address, long start, long mappedBytes) implements Auto
       if (reserve(start, bytes)) {
         // With an old size of 0, mremap(2) keeps the old mapping.
         long mapped =
-            C.syscall(SYS_MREMAP, address - offset, 0, bytes, MREMAP_MAYMOVE_FIXED, start, 0);
+            C.syscall(Syscalls.MREMAP, address - offset, 0, bytes, MREMAP_MAYMOVE_FIXED, start, 0);
         if (mapped == start) {
           return new SecondMapping(start + offset, start, bytes);
         }
@@ -70,7 +69,8 @@ record SecondMapping(long address, long start, long mappedBytes) implements Auto
     }
     long at = mapping.start;
     for (Fabric.PageRange range : ranges) {
-      if (C.syscall(SYS_MREMAP, range.address(), 0, range.length(), MREMAP_MAYMOVE_FIXED, at, 0)
+      if (C.syscall(
+              Syscalls.MREMAP, range.address(), 0, range.length(), MREMAP_MAYMOVE_FIXED, at, 0)
           != at) {
         int errno = LibC.errno();
         mapping.close();

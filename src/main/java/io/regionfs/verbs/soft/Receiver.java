@@ -1,5 +1,6 @@
 package io.regionfs.verbs.soft;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
 import org.jspecify.annotations.Nullable;
@@ -10,7 +11,6 @@ import org.jspecify.annotations.Nullable;
  * link's receive lock.
  */
 final class Receiver {
-  private static final int EFAULT = 14;
   private static final int BUFFER_BYTES = 16 << 10;
   private static final int AHEAD_BYTES = 4 << 10;
   private static final int IOVEC_BYTES = 16;
@@ -114,10 +114,10 @@ final class Receiver {
       return false;
     }
     int errno = (int) -n;
-    if (errno == TcpSocket.EAGAIN || errno == TcpSocket.EINTR) {
+    if (errno == Errno.EAGAIN.code() || errno == Errno.EINTR.code()) {
       return true;
     }
-    if (errno == EFAULT) {
+    if (errno == Errno.EFAULT.code()) {
       pair.targetFails(type <= Wire.LAST_REQUEST);
       return true;
     }

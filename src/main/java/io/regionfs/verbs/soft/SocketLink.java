@@ -2,6 +2,7 @@ package io.regionfs.verbs.soft;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.auth.Refusal;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
@@ -34,8 +35,6 @@ final class SocketLink {
   private static final Logger LOG = LoggerFactory.getLogger(SocketLink.class);
   private static final LibC C = LibC.INSTANCE;
   private static final int NO_THREAD = 11; // EAGAIN, as from pthread_create(3)
-  private static final int ECONNRESET = 104;
-  private static final int ETIMEDOUT = 110;
 
   /** How long the peer may take to read the last message before the connection is cut. */
   private static final Duration LINGER = Duration.ofSeconds(1);
@@ -129,7 +128,7 @@ final class SocketLink {
     } catch (IOException | RuntimeException | Error e) {
       LOG.error("connection of queue pair {} failed", pair.number(), e);
     } finally {
-      pair.lost(ECONNRESET);
+      pair.lost(Errno.ECONNRESET.code());
       finish();
     }
   }
@@ -157,12 +156,12 @@ final class SocketLink {
       return false;
     }
     if (!stream.sendAll(request.encode())) {
-      pair.connectFailed(ECONNRESET);
+      pair.connectFailed(Errno.ECONNRESET.code());
       return false;
     }
     byte[] message = new byte[Handshake.BYTES];
     int result = receiveHandshake(message, deadline);
-    if (result == TlsSession.EPROTO) {
+    if (result == Errno.EPROTO.code()) {
       pair.connected(stream, Handshake.reject(Refusal.WRONG_CERTIFICATE.message()));
       return false;
     }
@@ -175,7 +174,7 @@ final class SocketLink {
       return true;
     } catch (IOException e) {
       LOG.warn("cannot connect to {}: {}", peer, e.getMessage());
-      pair.connectFailed(ECONNRESET);
+      pair.connectFailed(Errno.ECONNRESET.code());
       return false;
     }
   }
@@ -186,7 +185,7 @@ final class SocketLink {
       while (!stream.handshake()) {
         int left = millisUntil(deadline);
         if (left <= 0 || !TcpSocket.await(socket, LibC.POLLIN, left)) {
-          pair.connectFailed(ETIMEDOUT);
+          pair.connectFailed(Errno.ETIMEDOUT.code());
           return false;
         }
       }
@@ -195,7 +194,7 @@ final class SocketLink {
       pair.connected(stream, e.answer());
     } catch (IOException e) {
       LOG.debug("no encrypted connection to {}", peer, e);
-      pair.connectFailed(ECONNRESET);
+      pair.connectFailed(Errno.ECONNRESET.code());
     }
     return false;
   }
@@ -207,15 +206,15 @@ final class SocketLink {
       for (int bytes = 0; bytes < Handshake.BYTES; ) {
         int left = millisUntil(deadline);
         if (left <= 0 || (!stream.holdsBytes() && !TcpSocket.await(socket, LibC.POLLIN, left))) {
-          return ETIMEDOUT;
+          return Errno.ETIMEDOUT.code();
         }
         long n = stream.receive(scratch + bytes, Handshake.BYTES - bytes);
         if (n == 0) {
-          return ECONNRESET;
+          return Errno.ECONNRESET.code();
         }
         if (n > 0) {
           bytes += (int) n;
-        } else if (n != -TcpSocket.EAGAIN && n != -TcpSocket.EINTR) {
+        } else if (n != -Errno.EAGAIN.code() && n != -Errno.EINTR.code()) {
           return (int) -n;
         }
       }

@@ -5,6 +5,7 @@ import com.ibm.disni.verbs.RdmaCmEvent.EventType;
 import io.regionfs.auth.Refusal;
 import io.regionfs.auth.RefusalLog;
 import io.regionfs.auth.tls.Encryption;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
@@ -152,7 +153,7 @@ final class SoftListener {
       long scratch = events + (long) EVENTS * EVENT_BYTES;
       while (stranger.bytes < Handshake.BYTES) {
         long n = stream.receive(scratch, Handshake.BYTES - stranger.bytes);
-        if (n == -TcpSocket.EAGAIN) {
+        if (n == -Errno.EAGAIN.code()) {
           return;
         }
         if (n <= 0) {
@@ -180,7 +181,7 @@ final class SoftListener {
     if (stream == null && encryption != null) {
       long scratch = events + (long) EVENTS * EVENT_BYTES;
       long n = C.recv(fd, scratch, 1, LibC.MSG_PEEK);
-      if (n < 0 && LibC.errno() == TcpSocket.EAGAIN) {
+      if (n < 0 && LibC.errno() == Errno.EAGAIN.code()) {
         return null;
       }
       if (n == 1 && Memory.getByte(scratch) == Encryption.FIRST_BYTE) {

@@ -4,6 +4,7 @@ import com.ibm.disni.verbs.IbvQP;
 import com.ibm.disni.verbs.IbvQPCap;
 import com.ibm.disni.verbs.IbvQPInitAttr;
 import com.ibm.disni.verbs.RdmaCmEvent.EventType;
+import io.regionfs.model.Errno;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.concurrent.locks.ReentrantLock;
@@ -19,8 +20,6 @@ import org.slf4j.LoggerFactory;
  */
 final class SoftQueuePair extends IbvQP implements Doorbell, PolledQueuePair {
   private static final Logger LOG = LoggerFactory.getLogger(SoftQueuePair.class);
-
-  private static final int ECONNREFUSED = 111;
 
   private final SoftConnectionId id;
   private final SoftProtectionDomain softDomain;
@@ -215,7 +214,8 @@ final class SoftQueuePair extends IbvQP implements Doorbell, PolledQueuePair {
   void connected(ByteStream fresh, Handshake answer) {
     if (answer.kind() != Handshake.ACCEPT) {
       fail(WcStatus.WR_FLUSH_ERR, false);
-      id.event(EventType.RDMA_CM_EVENT_REJECTED, null, -ECONNREFUSED, answer.privateData());
+      id.event(
+          EventType.RDMA_CM_EVENT_REJECTED, null, -Errno.ECONNREFUSED.code(), answer.privateData());
       return;
     }
     id.learnLocal(fresh.socket());
@@ -233,7 +233,7 @@ final class SoftQueuePair extends IbvQP implements Doorbell, PolledQueuePair {
 
   void connectFailed(int errno) {
     fail(WcStatus.WR_FLUSH_ERR, false);
-    boolean rejected = errno == ECONNREFUSED;
+    boolean rejected = errno == Errno.ECONNREFUSED.code();
     id.event(
         rejected ? EventType.RDMA_CM_EVENT_REJECTED : EventType.RDMA_CM_EVENT_UNREACHABLE, -errno);
   }

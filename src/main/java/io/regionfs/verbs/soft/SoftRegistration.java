@@ -3,16 +3,15 @@ package io.regionfs.verbs.soft;
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.SVCDeregMr;
 import com.ibm.disni.verbs.SVCRegMr;
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Syscalls;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /** Registers memory. All of it must be mapped, and the access flags must be valid. */
 final class SoftRegistration extends SVCRegMr {
-  private static final int SYS_MINCORE = Architecture.choose(27, 232);
   private static final int PAGES_AT_A_TIME = 4096;
   private static final int KNOWN_ACCESS =
       IbvMr.IBV_ACCESS_LOCAL_WRITE
@@ -87,7 +86,7 @@ final class SoftRegistration extends SVCRegMr {
     try {
       for (long at = first; at < end; at += (long) PAGES_AT_A_TIME * KernelPage.BYTES) {
         long bytes = Math.min(end - at, (long) PAGES_AT_A_TIME * KernelPage.BYTES);
-        if (LibC.INSTANCE.syscall(SYS_MINCORE, at, bytes, residence, 0, 0, 0) != 0) {
+        if (LibC.INSTANCE.syscall(Syscalls.MINCORE, at, bytes, residence, 0, 0, 0) != 0) {
           throw new IOException("memory is not mapped: " + length + " bytes at " + address);
         }
       }

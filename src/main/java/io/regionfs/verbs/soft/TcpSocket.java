@@ -1,5 +1,6 @@
 package io.regionfs.verbs.soft;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
@@ -15,11 +16,8 @@ import java.nio.charset.StandardCharsets;
  * sockets, which reach IPv4 addresses, too, unless the kernel has no IPv6. Source: ipv6(7).
  */
 final class TcpSocket {
-  static final int EINTR = 4;
-  static final int EAGAIN = 11;
   static final int SHUT_WR = 1;
   static final int SHUT_RDWR = 2;
-  private static final int EINPROGRESS = 115;
   private static final int SOL_SOCKET = 1;
   private static final int SO_REUSEADDR = 2;
   private static final int SO_ERROR = 4;
@@ -92,7 +90,7 @@ final class TcpSocket {
         return 0;
       }
       int errno = LibC.errno();
-      if (errno != EINPROGRESS) {
+      if (errno != Errno.EINPROGRESS.code()) {
         return errno;
       }
       if (!await(fd, LibC.POLLOUT, timeoutMillis)) {
@@ -120,7 +118,7 @@ final class TcpSocket {
         if (ready > 0) {
           return true;
         }
-        if (ready == 0 || LibC.errno() != EINTR) {
+        if (ready == 0 || LibC.errno() != Errno.EINTR.code()) {
           return false;
         }
       }

@@ -2,6 +2,7 @@ package io.regionfs.verbs.soft;
 
 import io.regionfs.auth.Refusal;
 import io.regionfs.auth.tls.Encryption;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
@@ -26,10 +27,6 @@ import org.slf4j.LoggerFactory;
 final class TlsSession {
   private static final Logger LOG = LoggerFactory.getLogger(TlsSession.class);
   private static final LibC C = LibC.INSTANCE;
-  private static final int EFAULT = 14;
-
-  /** The peer's bytes cannot be decrypted, or it has refused this end's certificate. */
-  static final int EPROTO = 71;
 
   private static final int RECORD_HEADER_BYTES = 5;
   private static final int PLAIN_BYTES = 16 << 10;
@@ -135,7 +132,7 @@ final class TlsSession {
   /** Returns whether something has arrived that may be TLS. */
   private boolean receiveHandshake() throws IOException {
     long n = fill();
-    if (n == -TcpSocket.EAGAIN || n == -TcpSocket.EINTR) {
+    if (n == -Errno.EAGAIN.code() || n == -Errno.EINTR.code()) {
       return false;
     }
     if (n <= 0) {
@@ -244,7 +241,7 @@ final class TlsSession {
       int n = Math.min(bytes - taken, decrypted.remaining());
       if (!MappedMemory.copy(
           Memory.addressOf(decrypted) + decrypted.position(), buffer + taken, n)) {
-        return taken > 0 ? taken : -EFAULT;
+        return taken > 0 ? taken : -Errno.EFAULT.code();
       }
       decrypted.position(decrypted.position() + n);
       taken += n;
@@ -271,14 +268,14 @@ final class TlsSession {
         }
       } catch (SSLException e) {
         LOG.debug("The input of an encrypted connection ends", e);
-        inputEnd = -EPROTO;
+        inputEnd = -Errno.EPROTO.code(); // not decryptable, or our certificate was refused
         return inputEnd;
       }
       if (decrypted.hasRemaining()) {
         return 1;
       }
     }
-    return -TcpSocket.EAGAIN;
+    return -Errno.EAGAIN.code();
   }
 
   private long fill() {
@@ -337,7 +334,7 @@ final class TlsSession {
         while (left > 0 && encrypted.remaining() >= RECORD_BYTES) {
           int n = (int) Math.min(left, collected.remaining());
           if (!MappedMemory.copy(from, Memory.addressOf(collected) + collected.position(), n)) {
-            return EFAULT;
+            return Errno.EFAULT.code();
           }
           collected.position(collected.position() + n);
           from += n;
@@ -355,7 +352,7 @@ final class TlsSession {
       return 0;
     } catch (SSLException e) {
       LOG.warn("An encrypted connection ends: {}", e.getMessage());
-      return EPROTO;
+      return Errno.EPROTO.code();
     }
   }
 

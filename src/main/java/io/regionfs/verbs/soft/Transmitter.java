@@ -1,6 +1,7 @@
 package io.regionfs.verbs.soft;
 
 import com.ibm.disni.verbs.IbvSendWR;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.Memory;
 import io.regionfs.verbs.soft.Responses.Response;
 import io.regionfs.verbs.soft.SoftSendQueue.Request;
@@ -164,11 +165,11 @@ final class Transmitter {
       long bytes = send(stream, releases);
       if (bytes < 0) {
         int errno = (int) -bytes;
-        if (errno == TcpSocket.EAGAIN) {
+        if (errno == Errno.EAGAIN.code()) {
           blocked = true;
           return;
         }
-        if (errno != TcpSocket.EINTR) {
+        if (errno != Errno.EINTR.code()) {
           pair.lost(errno);
           return;
         }

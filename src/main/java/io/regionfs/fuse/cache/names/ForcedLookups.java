@@ -8,7 +8,6 @@ import io.regionfs.fuse.cache.own.OwnDescriptors;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -112,7 +111,7 @@ public final class ForcedLookups {
     beginning.put(self, walk);
     int child = calls.openChild(directory, walk.name.entry().name);
     beginning.remove(self);
-    boolean done = walk.repeated && (child >= 0 || child == -FilesAt.ENOENT);
+    boolean done = walk.repeated && (child >= 0 || child == -Errno.ENOENT.code());
     walk.repeated = false; // the thread may soon sleep for another walk
     boolean isBack = child >= 0 && descriptors.known(child).inode() == walk.name.inode();
     if (child >= 0) {

@@ -6,8 +6,10 @@ import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidEntry;
 import io.regionfs.fuse.protocol.ReplyLayout.InvalidInode;
+import io.regionfs.model.Errno;
 import io.regionfs.model.Name;
 import io.regionfs.posix.Memory;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -17,11 +19,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class KernelNotifier implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(KernelNotifier.class);
-  private static final int ENOENT = 2;
-  private static final int EBADF = 9;
-  private static final int ENODEV = 19;
-  private static final int ECONNABORTED = 103;
-  private static final int ENOTCONN = 107;
   static final int INVAL_INODE = 2;
   private static final int INVAL_ENTRY = 3;
 
@@ -58,7 +55,7 @@ public final class KernelNotifier implements AutoCloseable {
       Memory.putLong(notice + InvalidInode.LENGTH, offset + length < 0 ? 0 : length); // 0: all
       int errno = write(channel, notice, INVAL_INODE, InvalidInode.END);
       check(INVAL_INODE, errno);
-      return errno != ENOENT;
+      return errno != Errno.ENOENT.code();
     } finally {
       Memory.free(notice);
     }
@@ -98,11 +95,14 @@ public final class KernelNotifier implements AutoCloseable {
    * gone.
    */
   static void check(int code, int errno) {
-    switch (errno) {
-      case 0, ENOENT -> {} // the kernel does not know the inode
-      case EBADF, ENODEV, ECONNABORTED, ENOTCONN -> LOG.debug("The mount is gone: {}", errno);
-      default ->
-          LOG.error("The kernel refused notice {} (errno {}): it may show old state", code, errno);
+    if (errno == 0 || errno == Errno.ENOENT.code()) {
+      return; // the kernel need not know the inode
+    }
+    if (Stream.of(Errno.EBADF, Errno.ENODEV, Errno.ECONNABORTED, Errno.ENOTCONN)
+        .anyMatch(gone -> gone.code() == errno)) {
+      LOG.debug("The mount is gone: {}", errno);
+    } else {
+      LOG.error("The kernel refused notice {} (errno {}): it may show old state", code, errno);
     }
   }
 

@@ -2,6 +2,7 @@ package io.regionfs.fuse.cache.notices;
 
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.util.Queue;
@@ -17,7 +18,6 @@ import java.util.concurrent.ConcurrentLinkedQueue;
  */
 public final class SizeNotices implements AutoCloseable {
   private static final int STORE = 4;
-  private static final int EFAULT = 14;
   private static final int PROT_NONE = 0;
 
   /** A multiple of every page size. */
@@ -44,8 +44,8 @@ public final class SizeNotices implements AutoCloseable {
       Memory.putLong(message + OFFSET, size - 1);
       Memory.putLong(message + LENGTH, 1);
       int errno = KernelNotifier.write(channel, message, STORE, DATA + 1);
-      KernelNotifier.check(STORE, errno == EFAULT ? 0 : errno);
-      return errno == EFAULT;
+      KernelNotifier.check(STORE, errno == Errno.EFAULT.code() ? 0 : errno);
+      return errno == Errno.EFAULT.code();
     } finally {
       free.add(mapping);
     }

@@ -1,9 +1,9 @@
 package io.regionfs.fuse.cache.own;
 
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Syscalls;
 import io.regionfs.threads.DaemonThreads;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -32,7 +32,6 @@ import org.slf4j.LoggerFactory;
 public final class AttributeRefresh {
   private static final Logger LOG = LoggerFactory.getLogger(AttributeRefresh.class);
   private static final int TIMES_BYTES = 32;
-  private static final long SYS_UTIMENSAT = Architecture.choose(280, 88);
 
   private final KernelInodes inodes;
 
@@ -83,7 +82,8 @@ public final class AttributeRefresh {
         OwnDescriptors.withText(
             new byte[0],
             empty ->
-                inodes.descriptors.call(SYS_UTIMENSAT, file, empty, times, LibC.AT_EMPTY_PATH));
+                inodes.descriptors.call(
+                    Syscalls.UTIMENSAT, file, empty, times, LibC.AT_EMPTY_PATH));
     if (result != 0) {
       LOG.debug("inode {} has no attributes: errno {}", inode, -result);
     }

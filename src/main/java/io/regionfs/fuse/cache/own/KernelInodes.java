@@ -1,10 +1,10 @@
 package io.regionfs.fuse.cache.own;
 
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.SharedMappings;
+import io.regionfs.posix.Syscalls;
 import java.nio.file.Path;
 import java.util.OptionalLong;
 
@@ -18,7 +18,6 @@ public final class KernelInodes {
   static final int O_PATH = 010000000;
   private static final int FILEID_INO64_GEN = 0x81;
   private static final int HANDLE_BYTES = 12;
-  private static final long SYS_OPEN_BY_HANDLE_AT = Architecture.choose(304, 265);
 
   final Path mountPoint;
 
@@ -67,7 +66,8 @@ public final class KernelInodes {
       Memory.putInt(handle + 12, (int) inode.value());
       Memory.putInt(handle + 16, 0); // the generation, which is 0 for all our inodes
       return descriptors.known(root).device() == device
-          ? (int) descriptors.call(SYS_OPEN_BY_HANDLE_AT, root, handle, O_PATH | LibC.O_CLOEXEC, 0)
+          ? (int)
+              descriptors.call(Syscalls.OPEN_BY_HANDLE_AT, root, handle, O_PATH | LibC.O_CLOEXEC, 0)
           : -1;
     } finally {
       Memory.free(handle);

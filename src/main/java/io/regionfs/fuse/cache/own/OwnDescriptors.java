@@ -3,12 +3,12 @@ package io.regionfs.fuse.cache.own;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.data.Changes.Range;
 import io.regionfs.fuse.transport.RequestGate;
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.IsolatedCalls;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Syscalls;
 import java.nio.charset.Charset;
 import java.util.Map;
 import java.util.Optional;
@@ -26,11 +26,6 @@ import java.util.function.LongUnaryOperator;
  * <p>Methods return the negated errno if they fail. Thread-safe.
  */
 public final class OwnDescriptors implements AutoCloseable {
-  private static final long SYS_OPENAT = Architecture.choose(257, 56);
-  private static final long SYS_CLOSE = Architecture.choose(3, 57);
-  private static final long SYS_FCNTL = Architecture.choose(72, 25);
-  private static final long SYS_STATX = Architecture.choose(332, 291);
-  private static final long SYS_SYNC_FILE_RANGE = Architecture.choose(277, 84);
   private static final int SYNC_FILE_RANGE_WRITE = 2;
 
   private static final int SYNC_FILE_RANGE_WRITE_AND_WAIT = 7;
@@ -128,7 +123,7 @@ public final class OwnDescriptors implements AutoCloseable {
 
   int open(int directory, byte[] path, int flags) {
     return (int)
-        withText(path, text -> call(SYS_OPENAT, directory, text, flags | LibC.O_CLOEXEC, 0));
+        withText(path, text -> call(Syscalls.OPENAT, directory, text, flags | LibC.O_CLOEXEC, 0));
   }
 
   public int duplicate(int descriptor) {
@@ -137,11 +132,11 @@ public final class OwnDescriptors implements AutoCloseable {
 
   @CanIgnoreReturnValue
   public int fcntl(int descriptor, int command, int argument) {
-    return (int) call(SYS_FCNTL, descriptor, command, argument, 0);
+    return (int) call(Syscalls.FCNTL, descriptor, command, argument, 0);
   }
 
   public void close(int descriptor) {
-    long unused = call(SYS_CLOSE, descriptor, 0, 0, 0);
+    long unused = call(Syscalls.CLOSE, descriptor, 0, 0, 0);
   }
 
   /** Closes a duplicate. On every kernel that writes the changed pages back, and waits for them. */
@@ -149,8 +144,8 @@ public final class OwnDescriptors implements AutoCloseable {
     return (int)
         run(
             () -> {
-              long duplicate = IsolatedCalls.make(SYS_FCNTL, file, F_DUPFD_CLOEXEC, 0, 0, 0);
-              return IsolatedCalls.make(SYS_CLOSE, duplicate, 0, 0, 0, 0);
+              long duplicate = IsolatedCalls.make(Syscalls.FCNTL, file, F_DUPFD_CLOEXEC, 0, 0, 0);
+              return IsolatedCalls.make(Syscalls.CLOSE, duplicate, 0, 0, 0, 0);
             });
   }
 
@@ -158,7 +153,7 @@ public final class OwnDescriptors implements AutoCloseable {
   int sync(int file, Range range) {
     long length = range.to() == Long.MAX_VALUE ? 0 : range.length();
     return (int)
-        call(SYS_SYNC_FILE_RANGE, file, range.from(), length, SYNC_FILE_RANGE_WRITE_AND_WAIT);
+        call(Syscalls.SYNC_FILE_RANGE, file, range.from(), length, SYNC_FILE_RANGE_WRITE_AND_WAIT);
   }
 
   /** Begins to write the changed pages back. A file without any causes no request. */
@@ -167,7 +162,7 @@ public final class OwnDescriptors implements AutoCloseable {
         run(
             () -> {
               for (int file : files) {
-                IsolatedCalls.make(SYS_SYNC_FILE_RANGE, file, 0, 0, SYNC_FILE_RANGE_WRITE, 0);
+                IsolatedCalls.make(Syscalls.SYNC_FILE_RANGE, file, 0, 0, SYNC_FILE_RANGE_WRITE, 0);
               }
               return 0;
             });
@@ -206,7 +201,8 @@ public final class OwnDescriptors implements AutoCloseable {
     try {
       long result =
           withText(
-              path, text -> call(SYS_STATX, directory, text, flags, STATX_BASIC_STATS, answer));
+              path,
+              text -> call(Syscalls.STATX, directory, text, flags, STATX_BASIC_STATS, answer));
       return result != 0
           ? Stat.NOTHING
           : new Stat(

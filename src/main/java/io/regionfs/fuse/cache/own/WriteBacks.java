@@ -35,8 +35,6 @@ public final class WriteBacks {
   /** No file of a program has this handle. It needs no state, so it survives a restart. */
   private static final long HANDLE = 0;
 
-  private static final int EBADF = 9;
-
   private final KernelNotifier notifier;
   private final OwnCalls ownCalls;
   private final RequestGate gate;
@@ -90,7 +88,7 @@ public final class WriteBacks {
    * @param call takes the descriptor, and returns 0 or the negated errno
    */
   private boolean tryWriteBack(InodeId inode, IntUnaryOperator call) {
-    int errno = EBADF;
+    int errno = Errno.EBADF.code();
     inFlight.incrementAndGet();
     try {
       waiting.run();
@@ -103,10 +101,10 @@ public final class WriteBacks {
     } finally {
       inFlight.decrementAndGet();
     }
-    if (!keepsOpen || errno == EBADF) {
+    if (!keepsOpen || errno == Errno.EBADF.code()) {
       end(inode);
     }
-    if (errno != 0 && errno != EBADF) {
+    if (errno != 0 && errno != Errno.EBADF.code()) {
       throw new FsException(
           errno == Errno.ENOSPC.code() ? Errno.ENOSPC : Errno.EIO,
           "mapped pages of inode " + inode + " were not written back");

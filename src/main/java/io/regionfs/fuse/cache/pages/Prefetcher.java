@@ -3,9 +3,9 @@ package io.regionfs.fuse.cache.pages;
 import io.regionfs.fuse.cache.own.KernelInodes;
 import io.regionfs.fuse.cache.own.OwnDescriptors;
 import io.regionfs.model.Attributes;
-import io.regionfs.posix.Architecture;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.Syscalls;
 import io.regionfs.threads.DaemonThreads;
 import java.util.concurrent.Semaphore;
 import java.util.function.BooleanSupplier;
@@ -28,8 +28,6 @@ final class Prefetcher {
 
   private static final long PIECE_BYTES = 1 << 20;
   private static final int PIECES_IN_FLIGHT = 2;
-  private static final long READAHEAD = Architecture.choose(187, 213);
-  private static final long PREAD = Architecture.choose(17, 67);
 
   private final Semaphore running = new Semaphore(2);
 
@@ -76,9 +74,10 @@ final class Prefetcher {
     long oneByte = Memory.allocate(1);
     try {
       for (long at = 0; at < file.size.most() && wanted.getAsBoolean(); at += PIECE_BYTES) {
-        long unused = descriptors.call(READAHEAD, descriptor, at, PIECE_BYTES, 0);
+        long unused = descriptors.call(Syscalls.READAHEAD, descriptor, at, PIECE_BYTES, 0);
         long earlier = at - (PIECES_IN_FLIGHT - 1) * PIECE_BYTES;
-        if (earlier >= 0 && descriptors.call(PREAD, descriptor, oneByte, 1, earlier) < 0) {
+        if (earlier >= 0
+            && descriptors.call(Syscalls.PREAD64, descriptor, oneByte, 1, earlier) < 0) {
           return;
         }
       }
