@@ -9,6 +9,7 @@ import io.regionfs.archive.FileStatus;
 import io.regionfs.archive.LostFileException;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.Workers;
+import io.regionfs.model.DatabaseJournals;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Collection;
@@ -27,9 +28,6 @@ import java.util.stream.Stream;
  * they are read. Their last stored copies stand in. For one thread at a time.
  */
 final class MissingFiles {
-  /** An older database must not meet a newer journal. */
-  private static final List<String> JOURNALS = List.of("", "-journal", "-wal", "-shm");
-
   private final Map<String, Instant> lost = new ConcurrentHashMap<>();
   private final Set<String> blocked = ConcurrentHashMap.newKeySet();
   private final Map<String, FileChangedException> busy = new HashMap<>();
@@ -100,14 +98,12 @@ final class MissingFiles {
   /** With their journals. */
   Set<String> names() {
     return Stream.concat(since().keySet().stream(), blocked.stream())
-        .map(MissingFiles::databaseOf)
-        .flatMap(name -> JOURNALS.stream().map(name::concat))
+        .map(name -> DatabaseJournals.databaseOf(name).orElse(name))
+        .flatMap(
+            name ->
+                Stream.concat(
+                    Stream.of(name), DatabaseJournals.SUFFIXES.stream().map(name::concat)))
         .collect(toSet());
-  }
-
-  /** The name itself, unless it is that of a journal. */
-  private static String databaseOf(String name) {
-    return name.replaceFirst("(" + String.join("|", JOURNALS) + ")\\z", "");
   }
 
   IOException failure(String name) {

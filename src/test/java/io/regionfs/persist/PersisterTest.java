@@ -194,14 +194,16 @@ class PersisterTest extends PersistFixture {
     assertThat(contents(load())).containsOnlyKeys("shard");
   }
 
-  @Test
-  void aBusyDatabaseKeepsItsStoredCopyAndNoCheckpointFromTheTarget() throws IOException {
+  @ParameterizedTest
+  @CsvSource({"-wal", ".wal"})
+  void aBusyDatabaseKeepsItsStoredCopyAndNoCheckpointFromTheTarget(String journal)
+      throws IOException {
     write("metrics.db", 17 << 20);
     Files.setAttribute(tree.resolve("metrics.db"), "user:regionfs.version", new byte[0]); // open
     persist();
     write("step-1/shard", 2 << 20);
     Map<String, Long> expected = contents(tree);
-    write("metrics.db-wal", 10);
+    write("metrics.db" + journal, 10);
     persist(tree, new SteppedTarget(target, any -> storeWithoutTrace("metrics.db")), keeping(1));
     assertThat(sent.warnings())
         .singleElement()

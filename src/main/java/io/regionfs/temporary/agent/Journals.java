@@ -1,32 +1,18 @@
 package io.regionfs.temporary.agent;
 
+import static io.regionfs.model.DatabaseJournals.SUFFIXES;
+import static io.regionfs.model.DatabaseJournals.databaseOf;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/**
- * The files that databases keep beside themselves. A database replays whichever journal it finds,
- * so a stage-out takes a file and its journals as one. Names are as in {@link TreeCopy}.
- */
+/** Has a stage-out take a database and its journals as one. Names are as in {@link TreeCopy}. */
 public final class Journals {
-  /** Those of SQLite, and of DuckDB. */
-  static final List<String> SUFFIXES = List.of("-journal", "-wal", "-shm", ".wal");
-
   private Journals() {}
-
-  /** Empty unless this is the name of a journal. */
-  static Optional<String> databaseOf(String name) {
-    for (String suffix : SUFFIXES) {
-      if (name.endsWith(suffix) && !name.endsWith("/" + suffix)) {
-        return Optional.of(name.substring(0, name.length() - suffix.length()));
-      }
-    }
-    return Optional.empty();
-  }
 
   /** Those of these names that are journals of the database. */
   static List<String> of(String database, Set<String> names) {

@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.DatabaseJournals;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -121,7 +122,7 @@ final class MountLinks {
    */
   List<String> linkJournals(String name, String real) throws SystemCallException {
     List<String> linked = new ArrayList<>();
-    for (String suffix : Journals.SUFFIXES) {
+    for (String suffix : DatabaseJournals.SUFFIXES) {
       String path = top + name.substring(1) + suffix;
       if (exists(real + suffix) && !exists(path)) {
         FilesAt.makeSymlink(real + suffix, FilesAt.AT_FDCWD, path);

@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.model.DatabaseJournals;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -115,7 +116,7 @@ final class TargetTree {
   private void noteJournals(String directory, AgentCall.Prepared done) {
     try {
       entries(directory).stream()
-          .filter(name -> Journals.databaseOf(name).isPresent())
+          .filter(name -> DatabaseJournals.databaseOf(name).isPresent())
           .forEach(done.journals()::add);
     } catch (SystemCallException e) {
       return; // a drop box, in which this user keeps no database

@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.model.DatabaseJournals;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -74,7 +75,7 @@ final class UnfinishedCopies implements AutoCloseable {
     Set<String> all = Set.copyOf(names);
     Set<String> oldJournals = Set.copyOf(request.input().journals());
     for (String name : names) {
-      if (Journals.databaseOf(name).filter(one -> isDatabase(one, all)).isEmpty()) {
+      if (DatabaseJournals.databaseOf(name).filter(one -> isDatabase(one, all)).isEmpty()) {
         List<String> files = new ArrayList<>(List.of(name));
         boolean isDatabase = isDatabase(name, all);
         files.addAll(isDatabase ? Journals.of(name, all) : List.of());
@@ -95,7 +96,7 @@ final class UnfinishedCopies implements AutoCloseable {
 
   /** A journal has no journals of its own. */
   private static boolean isDatabase(String name, Set<String> all) {
-    return all.contains(name) && Journals.databaseOf(name).isEmpty();
+    return all.contains(name) && DatabaseJournals.databaseOf(name).isEmpty();
   }
 
   /**
