@@ -34,7 +34,13 @@ final class SealedFile implements OpenFile {
   private final OpenInodes.Hold hold;
   private final OpenInode inode;
   private final Attributes file;
+
+  /**
+   * Never for a cache's file, as on a read-only mount. A new access time is logged and sent to all
+   * hosts, and one that is just listing the file would not keep its lease.
+   */
   private final boolean marksRead;
+
   private final boolean keepsPages;
 
   /** Null until a program asks for one. */
@@ -53,7 +59,7 @@ final class SealedFile implements OpenFile {
     this.hold = hold;
     this.inode = hold.inode();
     this.file = file;
-    this.marksRead = marksRead;
+    this.marksRead = marksRead && !file.hasOrigin();
     this.keepsPages = keepsPages;
   }
 

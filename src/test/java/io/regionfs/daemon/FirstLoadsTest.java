@@ -18,6 +18,7 @@ import io.regionfs.simulation.NodeHost;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -54,6 +55,18 @@ class FirstLoadsTest extends CacheHosts {
     }
     IntStream.range(0, FILES).forEach(i -> assertThat(cache.read(host(1), "warm" + i)).hasSize(1));
     return cache;
+  }
+
+  @Test
+  void aReadLeavesTheAccessTimeAloneAsOnAReadOnlyMount() {
+    write(1, 100);
+    TestCache cache = start(1, 16 * MIB);
+    InodeId file = cache.inode(host(0), "f0");
+    Instant before = host(0).files().attributes(file).atime();
+
+    assertThat(cache.read(host(0), "f0")).hasSize(100);
+
+    assertThat(host(0).files().attributes(file).atime()).isEqualTo(before);
   }
 
   /**
