@@ -12,14 +12,16 @@ import java.util.stream.Collectors;
 /**
  * A file of a cache is read in one version that its origin has had, and no host reads an older one
  * than any host has before. The loss of a host is never EIO. After a refresh, the cache has the
- * last versions.
+ * last versions and the names that programs have made. It never has an excluded name, and never
+ * lacks one of the origin.
  */
 final class OriginCheck implements Check {
   /** As in origin.py. */
-  private static final List<Integer> LINES = List.of(1000, 300_000);
+  private static final List<Integer> LINES = List.of(1000, 300_000, 140_000);
 
   /** Makes an origin with version 0 of all files. */
   static void fill(OutsideOrigin origin, int hosts) throws IOException, InterruptedException {
+    origin.put("excluded.tmp", "");
     for (int host = 1; host <= hosts; host++) {
       for (int kind = 0; kind < LINES.size(); kind++) {
         String name = host + "-" + kind;
@@ -46,8 +48,16 @@ final class OriginCheck implements Check {
             .collect(Collectors.groupingBy(call -> call.request().get(1)));
     for (Call call : calls) {
       String name = call.request().get(1);
-      if (call.answer().contains("EIO")) {
+      if (call.is("read") && call.answer().contains("EIO")) {
         findings.add("the file was not loaded again: " + call);
+      } else if (call.is("remove") && call.isDone()) {
+        findings.add("a file of the origin was removed: " + call);
+      } else if (call.is("make") && call.answer().contains("EROFS")) {
+        findings.add("the cache is not writable any more: " + call);
+      } else if ((call.is("list") || call.is("make"))
+          && call.isDone()
+          && !call.answer().isEmpty()) {
+        findings.add("wrong names or bytes: " + call);
       } else if (call.is("read") && call.isDone()) {
         String version = call.answer().get(0);
         if (!version.equals("0") && !written.contains(name + " " + version)) {
@@ -68,6 +78,12 @@ final class OriginCheck implements Check {
   public List<String> findings(List<Call> calls, byte[] left) {
     List<String> findings = findings(calls);
     List<String> lines = new String(left, StandardCharsets.UTF_8).lines().toList();
+    lines.stream()
+        .filter(name -> name.endsWith(".tmp"))
+        .forEach(name -> findings.add("a refresh has imported the excluded " + name));
+    calls.stream()
+        .filter(call -> call.is("make") && call.isDone() && !lines.contains(call.request().get(1)))
+        .forEach(call -> findings.add("not kept by a refresh: " + call));
     Map<String, Call> last = new TreeMap<>();
     calls.stream()
         .filter(call -> call.is("replace"))

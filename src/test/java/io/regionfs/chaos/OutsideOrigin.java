@@ -28,7 +28,7 @@ record OutsideOrigin(Path directory) {
   void put(String name, String content) throws IOException, InterruptedException {
     ProgramUser.give(Files.createDirectories(directory));
     if (BUCKET.isEmpty()) {
-      Files.writeString(directory.resolve(name), content);
+      ProgramUser.give(Files.writeString(directory.resolve(name), content));
       return;
     }
     HttpRequest put =

@@ -166,7 +166,9 @@ final class Round {
     if (job.equals(CACHE)) {
       OriginCheck.fill(crew.origin(), cluster.hosts());
       String origin = crew.origin().address();
-      report.unlessDone(commands.regionfs(1, "cache", "add", origin, job.in(top(1))));
+      report.unlessDone(
+          commands.regionfs(
+              1, "cache", "add", "--writable", "--exclude=*.tmp", origin, job.in(top(1))));
     }
     if (job.work() == Work.SEALED) {
       set(file, "sealed", "1");

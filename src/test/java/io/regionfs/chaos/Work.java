@@ -87,7 +87,7 @@ enum Work {
           List.of("sh", "-c", "find \"$0\" -type f -printf '%P %s\\n' | sort", path.toString());
       // A file whose creation never returned may be unreadable.
       case SMALL -> List.of("sh", "-c", "cd \"$0\" && grep -rs '' | sort", path.toString());
-      case ORIGIN -> List.of("sh", "-c", "head -qn1 \"$0\"/*", path.toString());
+      case ORIGIN -> List.of("sh", "-c", "cd \"$0\" && ls && tail -qn1 [0-9]*", path.toString());
       default -> List.of("cat", path.toString());
     };
   }
