@@ -10,6 +10,8 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -17,8 +19,13 @@ import org.jspecify.annotations.Nullable;
  * Finds all names below a directory, depth first and sorted, without recursion.
  *
  * @param root the directory; the caller closes it
+ * @param caches those that it has warned of, because it may come across them again
  */
-record NameFinder(int root, Exclusions excluded, Progress progress) {
+record NameFinder(int root, Exclusions excluded, Progress progress, Set<String> caches) {
+  NameFinder(int root, Exclusions excluded, Progress progress) {
+    this(root, excluded, progress, ConcurrentHashMap.newKeySet());
+  }
+
   /** Gets the path of each file, that of a directory before those of its contents. */
   interface Receiver<E extends Exception> {
     void found(String name) throws E;
@@ -59,12 +66,7 @@ record NameFinder(int root, Exclusions excluded, Progress progress) {
         }
         boolean directory = isDirectory(name, entry);
         if (directory && isCache(name)) {
-          progress.warning(
-              name,
-              isWritableCache(name)
-                  ? "it is a cache, and is left out, also the files that programs have made in it:"
-                      + " copy those elsewhere to keep them"
-                  : "it is a cache, and is left out: 'regionfs cache add' makes it again");
+          warnOfCache(name);
           continue;
         }
         receiver.found(name);
@@ -101,6 +103,17 @@ record NameFinder(int root, Exclusions excluded, Progress progress) {
   /** Its origin has the files, which may be more than all hosts can hold. */
   private boolean isCache(String name) {
     return attribute(name, "regionfs.cache") != null;
+  }
+
+  private void warnOfCache(String name) {
+    if (caches.add(name)) {
+      progress.warning(
+          name,
+          isWritableCache(name)
+              ? "it is a cache, and is left out, also the files that programs have made in it:"
+                  + " copy those elsewhere to keep them"
+              : "it is a cache, and is left out: 'regionfs cache add' makes it again");
+    }
   }
 
   private boolean isWritableCache(String name) {

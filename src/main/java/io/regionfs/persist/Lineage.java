@@ -170,7 +170,7 @@ final class Lineage implements AutoCloseable {
 
   private IOException unmarked(SystemCallException cause) {
     return new IOException(
-        "cannot set an extended attribute on %s: %s: use a writable directory in RegionFS"
+        "cannot set an extended attribute on %s: %s: use a writable directory in RegionFS, outside of its caches"
             .formatted(path, cause.getMessage()),
         cause);
   }

@@ -32,6 +32,23 @@ class RunCacheIT {
     }
   }
 
+  @Test
+  void aStageOutCopiesTheNewFilesOfACacheThatLinksLeadTo() throws Exception {
+    String script =
+        """
+        mkdir -p a/d; echo one >a/d/f
+        regionfs run /tmp/m --hosts gpu01 --memory 32M --cache ck/in=a --cache-writable --stage-out out -- sh -ec '
+          cd /tmp/m/ck; echo index >in/d/i; mkdir in/more; echo deep >in/more/x
+          ln -s in/d/i near; ln -s $PWD/in/more far; ln -s $PWD/in/d/f old'
+        cd out/ck; ls; cat near far/x; readlink old""";
+    try (SshHosts hosts = new SshHosts(1)) {
+      Shell.Result result = hosts.on("gpu01", script).succeeded();
+      assertThat(result.out()).isEqualTo("far\nnear\nold\nindex\ndeep\n/tmp/m/ck/in/d/f\n");
+      assertThat(result.err())
+          .contains("new files in /tmp/m/ck/in never reach the origin", "old stays a link");
+    }
+  }
+
   /** The options of buckets must not make the relative target look like a misspelled bucket. */
   @Test
   void aBucketIsCachedWithoutAProcessForItsKeys() throws Exception {

@@ -116,6 +116,12 @@ record CacheAdd(
     } catch (CommandException e) {
       throw undo(cache, String.valueOf(e.getMessage()));
     }
+    if (writable) {
+      warn(
+          TerminalText.escape(
+              "new files in %s never reach the origin, and save, persist and a stage-out leave them out: copy those that you need elsewhere"
+                  .formatted(directory)));
+    }
     return cache;
   }
 

@@ -84,7 +84,7 @@ final class TreeListing {
       if (!source.lastCopy()) {
         return tree(Map.of(), List.of());
       }
-      MountLinks links = new MountLinks(source);
+      MountLinks links = new MountLinks(source, !writableCaches.isEmpty());
       for (Link link = symlinks.poll(); link != null; link = symlinks.poll()) {
         Optional<String> real = links.decide(link.name, link.root);
         if (real.isPresent()) {
