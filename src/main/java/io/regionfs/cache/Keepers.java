@@ -123,11 +123,26 @@ final class Keepers {
 
   /** The host that loads a piece of a file from its origin. A batch has one keeper. */
   NodeId of(Attributes file, int piece) {
-    long span =
-        piece > 0 && isSpread(file)
-            ? queues.of(file).batchStart(piece) * SPANS / CachedCopy.piecesOf(file)
-            : 0;
-    return of(file.inode(), pathHashOf(file), span);
+    return of(file.inode(), pathHashOf(file), spanOf(file, piece));
+  }
+
+  private long spanOf(Attributes file, int piece) {
+    return piece > 0 && isSpread(file)
+        ? queues.of(file).batchStart(piece) * SPANS / CachedCopy.piecesOf(file)
+        : 0;
+  }
+
+  /** The other hosts, in the order in which they would keep the piece without this one. */
+  List<NodeId> nextAfterSelf(Attributes file, int piece) {
+    boolean byPath = followPath(file);
+    long key = (byPath ? pathHashOf(file) : file.inode().value()) + spanOf(file, piece) * SPREAD;
+    return host.metadata().steadyNodes().stream()
+        .filter(one -> one.isLender() && !one.id().equals(host.self()))
+        .sorted(
+            Comparator.comparingDouble(
+                one -> -(byPath ? rankByName(key, one) : weightedRank(key, one))))
+        .map(ClusterNode::id)
+        .toList();
   }
 
   /** That of the first piece. Does not wait, also if the copy is evicted. */

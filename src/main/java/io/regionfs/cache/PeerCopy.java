@@ -116,6 +116,17 @@ final class PeerCopy implements PieceSource, AutoCloseable {
     }
   }
 
+  /** Never waits, because the peer may take itself for the keeper too, and wait for this host. */
+  boolean hasNow(Range wanted) {
+    try {
+      return whole || peers.waits().ask(want(wanted).setAtOnce(true).build(), 0).getReady();
+    } catch (FsException e) {
+      peers.failed(host, e);
+      failed = true;
+      return false;
+    }
+  }
+
   /** Asks once, and does not wait until the peer has fetched the range. */
   boolean askIfWhole(Range wanted) {
     try {

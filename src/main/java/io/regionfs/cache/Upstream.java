@@ -19,6 +19,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +32,8 @@ final class Upstream implements AutoCloseable {
   private static final int MOST_ASKED_FOR_A_PIECE = 8;
 
   private static final int MOST_ASKED_FOR_LESS = 2;
+
+  private static final int MOST_FORMER_KEEPERS = 3;
 
   /** A reader that has run out of peers asks for new ones so often. */
   private static final long REJOIN_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -166,7 +169,9 @@ final class Upstream implements AutoCloseable {
     int piece = CachedCopy.pieceAt(range.offset());
     int left =
         length == CachedCopy.lengthOf(file, piece) ? MOST_ASKED_FOR_A_PIECE : MOST_ASKED_FOR_LESS;
-    for (PeerCopy peer : candidates(piece)) {
+    boolean takesOver =
+        left == MOST_ASKED_FOR_A_PIECE && peers.isSpread(file) && peers.keeps(file, piece);
+    for (PeerCopy peer : takesOver ? formerHolder(range) : candidates(piece)) {
       if (!peer.hasFailed() && peer.read(range, target, start)) {
         context.cached().counts().peerBytes().add(length);
         return true;
@@ -176,6 +181,23 @@ final class Upstream implements AutoCloseable {
       }
     }
     return false;
+  }
+
+  /**
+   * A copy that has a piece of a spread file, which this host is about to load as its keeper; none
+   * if it finds none. No tracker knows the pieces. But before this host joined, the piece was kept
+   * by one of those that rank next. A host with all of the file is known once it has been asked.
+   */
+  private List<PeerCopy> formerHolder(Range range) {
+    Stream<PeerCopy> whole = copies.values().stream().filter(PeerCopy::isWhole);
+    Stream<PeerCopy> next =
+        peers.keepers().nextAfterSelf(file, CachedCopy.pieceAt(range.offset())).stream()
+            .limit(MOST_FORMER_KEEPERS)
+            .flatMap(host -> candidatesAt(host).stream());
+    return Stream.concat(whole, next)
+        .filter(peer -> !peer.hasFailed() && peer.hasNow(range))
+        .limit(1)
+        .toList();
   }
 
   /** Waits until a peer has the piece, and returns that peer; null if none gets it. */
@@ -227,9 +249,10 @@ final class Upstream implements AutoCloseable {
 
   private List<PeerCopy> candidates(int piece) {
     NodeId keeper = peers.isSpread(file) ? peers.keeperOf(file, piece) : CHAIN;
-    if (keeper.equals(peers.self())) {
-      return List.of();
-    }
+    return keeper.equals(peers.self()) ? List.of() : candidatesAt(keeper);
+  }
+
+  private List<PeerCopy> candidatesAt(NodeId keeper) {
     Candidates known = candidates.get(keeper);
     if (known != null && !isUsedUp(keeper, known)) {
       return known.bestFirst;
