@@ -234,11 +234,12 @@ final class SealedRegion extends ReadOnlyRegion {
 
   @Override
   public long seek(long offset, boolean hole) {
-    if (offset >= file.size()) {
+    Holes known = holes;
+    if ((hole ? offset : known.nextData(offset)) >= file.size()) {
       throw new FsException(Errno.ENXIO, "nothing to be found from " + offset);
     }
-    if (file.allocatedBytes() >= file.size()) {
-      return hole ? file.size() : offset;
+    if (file.hasOrigin() || file.allocatedBytes() >= file.size()) {
+      return hole ? known.nextHole(offset, file.size()) : known.nextData(offset);
     }
     return upstream.last().region().seek(offset, hole);
   }

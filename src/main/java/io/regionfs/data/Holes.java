@@ -26,9 +26,19 @@ public final class Holes {
 
   /** The offset itself, or else the end of the hole that it is in. */
   public long nextData(long offset) {
-    int found = Arrays.binarySearch(bounds, offset);
-    int passed = found >= 0 ? found + 1 : -found - 1;
+    int passed = boundsUpTo(offset);
     return passed % 2 == 1 ? bounds[passed] : offset;
+  }
+
+  /** The offset itself if it is in a hole, or else the start of the next one, or else the size. */
+  public long nextHole(long offset, long size) {
+    int passed = boundsUpTo(offset);
+    return passed % 2 == 1 ? offset : passed < bounds.length ? bounds[passed] : size;
+  }
+
+  private int boundsUpTo(long offset) {
+    int found = Arrays.binarySearch(bounds, offset);
+    return found >= 0 ? found + 1 : -found - 1;
   }
 
   public long bytes() {

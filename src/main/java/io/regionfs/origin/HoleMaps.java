@@ -17,6 +17,16 @@ final class HoleMaps {
 
   private HoleMaps() {}
 
+  /**
+   * What a file lacks of its size, if that can include a hole. Programs such as cp look for holes
+   * only then. One byte stays, because tar takes a file without blocks for a single hole, and a
+   * file on tape has none.
+   */
+  static long estimateBytes(FileStat file) {
+    long lacking = file.size() - Math.max(1, file.allocatedBytes());
+    return lacking >= Holes.UNIT_BYTES ? lacking : 0;
+  }
+
   /** Writes the bounds of the holes that an open file shows. Returns their number of bytes. */
   static int write(int file, FileStat stat, int most, long address) {
     long size = stat.size();

@@ -132,7 +132,10 @@ record NameChanges(
   private static CacheEntry.Builder entry(String name, Found found) {
     FileStat stat = found.stat();
     if (stat.isFile()) {
-      return found.entry(name, FileType.FILE).setSize(stat.size());
+      return found
+          .entry(name, FileType.FILE)
+          .setSize(stat.size())
+          .setHoleBytes(HoleMaps.estimateBytes(stat));
     }
     return stat.isDirectory()
         ? found.entry(name, FileType.DIRECTORY)

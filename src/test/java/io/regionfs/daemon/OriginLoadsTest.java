@@ -3,10 +3,13 @@ package io.regionfs.daemon;
 import static io.regionfs.daemon.ModelFiles.MIB;
 import static io.regionfs.fs.FileSystem.OPEN_PAGED;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.admin.ReplicaMessages;
 import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
@@ -95,6 +98,14 @@ class OriginLoadsTest extends CacheHosts {
         }
         assertSame(read(host, file, PIECE - 1, 2), new byte[] {data[PIECE - 1], 0});
         assertSame(read(host, file, size, 5), new byte[5]);
+        assertThat(file.stat().allocatedBytes()).isBetween(2L * PIECE, 3L * PIECE);
+        assertThat(List.of(file.seek(1, true), file.seek(middle, true), file.seek(size, true)))
+            .containsExactly((long) PIECE, middle + PIECE, size);
+        assertThat(List.of(file.seek(1, false), file.seek(PIECE, false)))
+            .containsExactly(1L, middle);
+        assertThatThrownBy(() -> file.seek(middle + PIECE, false))
+            .isInstanceOfSatisfying(
+                FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENXIO));
       }
       assertThat(host.cached().status().bytes()).isLessThanOrEqualTo(2 * PIECE);
     }
@@ -112,6 +123,22 @@ class OriginLoadsTest extends CacheHosts {
     IntStream.range(0, 8).forEach(i -> assertSame(cache.read(late, "f" + i), files.get(i)));
 
     assertThat(loaded(cache)).isEqualTo(8L * size);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 3})
+  void aSpreadFileIsNotLoadedAgainWhenAHostJoins(int reader) {
+    byte[] bytes = write(1, 26 * MIB).get(0);
+    TestCache cache = start(3, 24 * MIB);
+    assertSame(cache.read(host(0), "f0"), bytes);
+    long once = loaded(cache);
+
+    NodeHost late = cluster.add(24 * MIB);
+    awaitHosts(4);
+    assertSame(cache.read(host(reader), "f0"), bytes);
+
+    assertThat(loaded(cache)).isEqualTo(once);
+    assertThat(late.cached().status().bytes()).isPositive();
   }
 
   @Test

@@ -251,20 +251,18 @@ final class CacheCommands {
     ByteString path =
         parent.getPath().isEmpty() ? parent.getPath() : parent.getPath().concat(SLASH);
     OriginRecord.Builder place =
-        parent.toBuilder().setPath(path.concat(wanted.getName())).setClosed(wanted.getClosed());
+        parent.toBuilder()
+            .setPath(path.concat(wanted.getName()))
+            .setClosed(wanted.getClosed())
+            .setHoleBytes(wanted.getHoleBytes());
     if (now.revision() >= Revision.CACHES_KEEP_IDENTITY
         && wanted.getType() == FileType.FILE_TYPE_FILE
         && replaced != null
         && replaced.type() == FileType.FILE_TYPE_FILE) {
-      long first = firstVersionOf(replaced);
+      long first = CachedInodes.placeOf(replaced).getFirstVersion();
       place.setFirstVersion(first != 0 ? first : replaced.id);
     }
     return place.build();
-  }
-
-  /** As in {@link OriginRecord}, for a file of a cache. */
-  static long firstVersionOf(Inode file) {
-    return CachedInodes.placeOf(file).getFirstVersion();
   }
 
   private void follow(Directory directory, CacheEntry wanted, Stamp now) {

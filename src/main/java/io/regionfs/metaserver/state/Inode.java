@@ -12,6 +12,7 @@ import io.regionfs.proto.Attributes;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.OriginRecord;
 import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.Settle;
 import io.regionfs.proto.SnapshotInode;
@@ -257,6 +258,7 @@ class Inode {
 
   final Attributes attributes() {
     boolean hasOrigin = type() == FileType.FILE_TYPE_FILE && CacheCommands.isCached(this);
+    OriginRecord place = hasOrigin ? CachedInodes.placeOf(this) : OriginRecord.getDefaultInstance();
     Attributes.Builder message =
         Attributes.newBuilder()
             .setInode(id)
@@ -268,8 +270,8 @@ class Inode {
             .setSize(shownSize())
             .setAllocatedBytes(
                 hasOrigin
-                    ? (size + Block.BYTES - 1) & -Block.BYTES
-                    : allocatedBytes) // or tar would see only holes
+                    ? (size - place.getHoleBytes() + Block.BYTES - 1) & -Block.BYTES
+                    : allocatedBytes)
             .setAtime(Messages.time(atime))
             .setMtime(Messages.time(mtime))
             .setCtime(Messages.time(ctime))
@@ -281,7 +283,7 @@ class Inode {
             .setNoXattrs((xattrs == null || xattrs.isEmpty()) && !StoredLayouts.isInXattrs(layout))
             .setDevice(device())
             .setSealed(hasOrigin || Seals.isSealed(this))
-            .setFirstVersion(hasOrigin ? CacheCommands.firstVersionOf(this) : 0)
+            .setFirstVersion(place.getFirstVersion())
             .setSealPending(Seals.isPending(this))
             .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this));
     if (layout.part(0).hasBackups()) {
