@@ -258,7 +258,9 @@ class KeeperDiskTest {
     Job slow = new Job(MIB);
     slow.eachDisk(SimulatedDisk::clean);
     slow.eachDisk(disk -> disk.delay = Duration.ofMillis(100));
-    assertThat(slow.timeOfEpoch()).isLessThan(quick.plus(quick.dividedBy(5)));
+    // Each of the two disks is asked four times, and then for a twentieth of the time.
+    Duration most = quick.plusMillis(2 * 4 * 100).multipliedBy(10).dividedBy(9);
+    assertThat(slow.timeOfEpoch()).isLessThan(most);
   }
 
   @Test
