@@ -73,27 +73,31 @@ public final class HostCards {
   HostAddress describe(InetAddress address, int prefixBits, String link, boolean primary)
       throws IOException {
     String chosen = "";
+    Map<String, String> refused = new HashMap<>();
     int megabits = devices.megabitsOf(link);
     for (RdmaDevice device : all) {
       for (RdmaPort port : device.ports()) {
         if (chosen.isEmpty() && port.isActive() && devices.serves(device, port.number(), address)) {
           megabits = megabits == 0 ? port.megabits() : megabits;
-          chosen = tryOpen(device, address) ? device.name() : "";
+          chosen = tryOpen(device, address, refused) ? device.name() : "";
         }
       }
+    }
+    if (chosen.isEmpty()) {
+      refusals.putAll(refused);
     }
     String network = HostAddress.network(address, prefixBits);
     return new HostAddress(address.getHostAddress(), network, link, chosen, megabits, primary);
   }
 
   /** Of two devices on one interface, only one gets its address. */
-  private boolean tryOpen(RdmaDevice device, InetAddress address) {
+  private boolean tryOpen(RdmaDevice device, InetAddress address, Map<String, String> refused) {
     try {
       opening.open(device, address);
       usable.add(device.name());
       return true;
     } catch (IOException e) {
-      refusals.put(device.name(), String.valueOf(e.getMessage()));
+      refused.put(device.name(), String.valueOf(e.getMessage()));
       return false;
     }
   }

@@ -43,4 +43,19 @@ class HostCardsTest {
     assertThat(cards.unusable())
         .contains(new HostCards.Unusable("mlx5_0", 400_000, "no driver: install one"));
   }
+
+  @Test
+  void aSecondDeviceOfAnInterfaceIsNoUnusedCard() throws IOException {
+    FakeHost host = new FakeHost(root).address("eth0", "10.0.0.1");
+    host.device("rxe0", "rxe", "4: ACTIVE", "eth0").device("siw0", "siw", "4: ACTIVE", "eth0");
+    HostCards.Opening onlySiw =
+        (device, address) -> {
+          if (device.name().equals("rxe0")) {
+            throw new IOException("the kernel gives the address to siw0");
+          }
+        };
+    HostCards cards = new HostCards(host.devices(), onlySiw);
+    assertThat(cards.describe(FakeHost.ip("10.0.0.1"), 24, "eth0", true).device()).isEqualTo("siw0");
+    assertThat(cards.unusable()).isEmpty();
+  }
 }
