@@ -22,18 +22,14 @@ final class BufferTurn implements AutoCloseable {
      */
     @SuppressWarnings("MustBeClosedChecker") // the turn closes it
     BufferTurn awaitTurn() throws InterruptedException {
-      fabric.lockedMemory().awaitTurn(bytes);
-      boolean registered = false;
       try {
-        BufferTurn turn = new BufferTurn(fabric, fabric.register(address, bytes, Access.LOCAL));
-        registered = true;
-        return turn;
+        return new BufferTurn(
+            fabric,
+            fabric
+                .lockedMemory()
+                .awaitTurn(bytes, () -> fabric.register(address, bytes, Access.LOCAL)));
       } catch (IOException e) {
         throw new FsException(Errno.ENOMEM, String.valueOf(e.getMessage()), e);
-      } finally {
-        if (!registered) {
-          fabric.lockedMemory().endTurn(bytes);
-        }
       }
     }
   }

@@ -140,7 +140,10 @@ final class HomeConnector implements AutoCloseable {
       spares.forEach(RpcClient::close);
       spares =
           Stream.generate(() -> transport.clientOf(home, node.rpc(), false))
-              .limit(HomeConnection.sparesFor(environment.processors()))
+              .limit(
+                  fabric.lockedMemory().allowsSpareConnections()
+                      ? HomeConnection.sparesFor(environment.processors())
+                      : 0)
               .toList();
       clientAddress = node.rpc();
     }

@@ -50,11 +50,16 @@ public final class MappedBuffer implements TransferBuffer {
   @SuppressWarnings("MustBeClosedChecker") // the caller closes it
   static MappedBuffer forTransfers(Fabric fabric, int bytes) {
     long mapped = wholePages(bytes);
-    long address = map(mapped);
     LockedMemory locked = fabric.lockedMemory();
-    if (locked.tryKeep(mapped)) {
-      return registered(fabric, address, mapped, bytes, () -> locked.release(mapped));
+    long first = map(mapped);
+    try {
+      return kept(fabric, first, mapped, bytes);
+    } catch (FsException e) {
+      if (!locked.isLimited()) {
+        throw e;
+      }
     }
+    long address = map(mapped);
     return new MappedBuffer(
         new Local(address, 0, new BufferTurn.Unregistered(fabric, address, mapped)),
         bytes,
@@ -80,12 +85,16 @@ public final class MappedBuffer implements TransferBuffer {
   /** Registers a mapping, which ends with the buffer or with the failure. ENOMEM. */
   @MustBeClosed
   public static MappedBuffer adopt(Fabric fabric, long address, int bytes) {
+    return kept(fabric, address, bytes, bytes);
+  }
+
+  private static MappedBuffer kept(Fabric fabric, long address, long mapped, int bytes) {
     LockedMemory locked = fabric.lockedMemory();
-    if (!locked.tryKeep(bytes)) {
-      LibC.INSTANCE.munmap(address, bytes);
+    if (!locked.tryKeep(mapped)) {
+      LibC.INSTANCE.munmap(address, mapped);
       throw new FsException(Errno.ENOMEM, "other buffers have the locked memory");
     }
-    return registered(fabric, address, bytes, bytes, () -> locked.release(bytes));
+    return registered(fabric, address, mapped, bytes, () -> locked.release(mapped));
   }
 
   /**

@@ -17,6 +17,7 @@ import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.RegisteredMemory;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -52,6 +53,9 @@ final class HeldJournal {
   private final Path file;
   private final LentMemory memory;
   private final Lock lock;
+
+  @GuardedBy("lock")
+  private LockedMemory locked = LockedMemory.UNLIMITED;
 
   /** Null when it is unmapped. */
   @GuardedBy("lock")
@@ -90,12 +94,19 @@ final class HeldJournal {
   /** Lets the node write. To be called once, for a new journal. */
   @SuppressWarnings("MustBeClosedChecker") // closed by fence()
   void open(Fabric fabric) throws IOException {
+    if (!fabric.lockedMemory().tryKeep(JournalRing.RING_BYTES)) {
+      throw new IOException("the limit of locked memory is too low");
+    }
     lock.lock();
     try {
+      locked = fabric.lockedMemory();
       exposed =
           fabric.registerResident(
               mapped().ringAddress(), JournalRing.RING_BYTES, Access.REMOTE_WRITE);
     } finally {
+      if (exposed == null) {
+        fabric.lockedMemory().release(JournalRing.RING_BYTES);
+      }
       lock.unlock();
     }
   }
@@ -151,6 +162,7 @@ final class HeldJournal {
   private void deregister() {
     if (exposed != null) {
       exposed.close();
+      locked.release(JournalRing.RING_BYTES);
       exposed = null;
     }
   }

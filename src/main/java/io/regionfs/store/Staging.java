@@ -144,7 +144,10 @@ public final class Staging implements AutoCloseable {
       synchronized (this) {
         bytes -= size;
       }
-      throw new FsException(Errno.ENOMEM, "cannot register memory: " + e.getMessage(), e);
+      // Under a limit, other memory is deregistered soon.
+      Errno errno =
+          fabric.lockedMemory().isLimited() && size == COMMON_BYTES ? Errno.EAGAIN : Errno.ENOMEM;
+      throw new FsException(errno, "cannot register memory: " + e.getMessage(), e);
     }
   }
 

@@ -1,6 +1,8 @@
 package io.regionfs.verbs;
 
+import java.io.IOException;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -12,10 +14,11 @@ import java.util.concurrent.atomic.AtomicLong;
  * share           use                                        beyond it
  * 1/2 less 8 MiB  exposures of files                         keys are lent for one transfer
  * 1/16            buffers that stay registered               a buffer takes turns
+ *                 and rings of other hosts' journals         the service commits their changes
  * 1/8             buffers during their turn                  the transfer waits
  * 1/16            staging for other hosts' writes            the writer waits
  * 1/16            payloads of calls                          they travel in messages
- * the rest        connections, slots and journal rings
+ * the rest        connections, slots and other tables
  * </pre>
  */
 public final class LockedMemory {
@@ -24,10 +27,25 @@ public final class LockedMemory {
   private static final long MIB = 1 << 20;
 
   /** The first tables of a node, and its connections to the metadata service. */
-  private static final long BASE_BYTES = 6 * MIB;
+  private static final long BASE_BYTES = 4 * MIB;
 
-  /** Connections for calls take 1 MiB each: to a host, from it, and from it to a replica. */
-  private static final long HOST_BYTES = 3 * MIB;
+  /**
+   * A connection for calls takes 1 MiB. Files and caches each have one to a host and one from it,
+   * and a replica in this process has three from it.
+   */
+  private static final long HOST_BYTES = 7 * MIB;
+
+  /**
+   * So long a turn waits for other memory to be deregistered, if the rest has outgrown its share.
+   */
+  private static final long REFUSED_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  private static final long PAUSE_MILLIS = 20;
+
+  /** Registers memory. */
+  public interface Registering {
+    RegisteredMemory register() throws IOException;
+  }
 
   private final long limitBytes;
   private final AtomicLong keptBytes = new AtomicLong();
@@ -69,6 +87,11 @@ public final class LockedMemory {
     return rest >= BASE_BYTES + hosts * HOST_BYTES;
   }
 
+  /** Whether a host may get more connections than it needs, for speed. */
+  public boolean allowsSpareConnections() {
+    return limitBytes >= 1L << 32;
+  }
+
   /** Counts memory that is to stay registered, if there is room. {@link #release} follows. */
   public boolean tryKeep(long bytes) {
     if (isLimited() && keptBytes.addAndGet(bytes) > limitBytes / 16) {
@@ -85,12 +108,27 @@ public final class LockedMemory {
   }
 
   /**
-   * Waits until this memory may be registered for one transfer. The wait ends, because the holder
-   * of a turn waits for nothing but its device, and that with a deadline. {@link #endTurn} follows.
+   * Waits until this memory may be registered for one transfer, and registers it. The wait ends,
+   * because the holder of a turn waits for nothing but its device, and that with a deadline. {@link
+   * #endTurn} follows, unless this method fails.
    */
-  public void awaitTurn(long bytes) throws InterruptedException {
-    if (isLimited()) {
+  public RegisteredMemory awaitTurn(long bytes, Registering memory)
+      throws IOException, InterruptedException {
+    if (!isLimited()) {
+      return memory.register();
+    }
+    long end = System.nanoTime() + REFUSED_NANOS;
+    while (true) {
       turns.acquire(permitsFor(bytes));
+      try {
+        return memory.register();
+      } catch (IOException | RuntimeException e) {
+        endTurn(bytes);
+        if (e instanceof RuntimeException || System.nanoTime() - end > 0) {
+          throw e;
+        }
+      }
+      TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
     }
   }
 

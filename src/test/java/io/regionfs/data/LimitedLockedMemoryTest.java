@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
+import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.LockedMemory;
@@ -109,11 +110,28 @@ class LimitedLockedMemoryTest extends RegionContract {
 
   @Test
   void moreHostsNeedAHigherLimit() {
-    assertThat(new LockedMemory(LIMIT).sufficesFor(2, false)).isTrue();
-    assertThat(new LockedMemory(LIMIT).sufficesFor(3, false)).isFalse();
+    assertThat(new LockedMemory(LIMIT).sufficesFor(1, false)).isTrue();
+    assertThat(new LockedMemory(LIMIT).sufficesFor(2, false)).isFalse();
     assertThat(LockedMemory.UNLIMITED.sufficesFor(100_000, false)).isTrue();
     for (int hosts = 1; hosts < 2000; hosts++) { // the manual's rule
-      assertThat(new LockedMemory(16L * MIB * (hosts + 1)).sufficesFor(hosts, false)).isTrue();
+      assertThat(new LockedMemory(40L * MIB * hosts).sufficesFor(hosts, false)).isTrue();
     }
+  }
+
+  @Test
+  void aTurnOutwaitsARefusalOfTheDevice() throws Exception {
+    LockedMemory locked = new LockedMemory(LIMIT);
+    AtomicLong attempts = new AtomicLong();
+    try (TransferBuffer buffer = regions.newBuffer(MIB)) {
+      LockedMemory.Registering refusedTwice =
+          () -> {
+            if (attempts.incrementAndGet() < 3) {
+              throw new IOException("no memory");
+            }
+            return hosts.get(0).borrowerFabric.register(buffer.address(), MIB, Access.LOCAL);
+          };
+      locked.awaitTurn(LIMIT, refusedTwice).close(); // each attempt takes the whole share
+    }
+    assertThat(attempts).hasValue(3);
   }
 }

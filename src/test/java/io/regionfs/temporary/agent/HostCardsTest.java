@@ -55,7 +55,8 @@ class HostCardsTest {
           }
         };
     HostCards cards = new HostCards(host.devices(), onlySiw);
-    assertThat(cards.describe(FakeHost.ip("10.0.0.1"), 24, "eth0", true).device()).isEqualTo("siw0");
+    assertThat(cards.describe(FakeHost.ip("10.0.0.1"), 24, "eth0", true).device())
+        .isEqualTo("siw0");
     assertThat(cards.unusable()).isEmpty();
   }
 }
