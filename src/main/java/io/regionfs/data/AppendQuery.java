@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import io.regionfs.proto.FindAppend;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The question whether an append was made whose answer has not arrived.
@@ -10,6 +11,9 @@ import io.regionfs.proto.FindAppend;
  * @param inherited whether an earlier process of the asking node has begun it
  */
 public record AppendQuery(long id, long ageNanos, boolean elsewhere, boolean inherited) {
+  /** Less than the time from a home's last answer to the end of its lease. */
+  static final long SAME_HOME_NANOS = TimeUnit.SECONDS.toNanos(5);
+
   public static AppendQuery of(FindAppend message) {
     return message.getAgeNanos() > 0
         ? new AppendQuery(message.getId(), message.getAgeNanos(), message.getLayoutChanged(), true)

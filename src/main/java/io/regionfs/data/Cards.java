@@ -41,12 +41,4 @@ public record Cards(long address, int key) {
     int shift = Math.max(0, ((card - FIRST) >> DOUBLING_BITS) - 1);
     return ((long) (card - FIRST - (shift << DOUBLING_BITS)) << shift) * Block.BYTES;
   }
-
-  /** Adds one write to the batch, which sets the cards of a range that is not empty. */
-  void mark(Workspace work, long from, long to) {
-    int count = at(to - 1) - at(from) + 1;
-    boolean fits = count <= MOST_AT_ONCE;
-    work.batch()
-        .write(work.marks(), work.key(), address + (fits ? at(from) : ANY), key, fits ? count : 1);
-  }
 }

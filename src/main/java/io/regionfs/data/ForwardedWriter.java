@@ -1,7 +1,7 @@
 package io.regionfs.data;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.data.Transfer.Local;
+import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;

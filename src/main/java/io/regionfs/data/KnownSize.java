@@ -2,7 +2,7 @@ package io.regionfs.data;
 
 import static io.regionfs.data.Parts.FIRST;
 
-import io.regionfs.data.Parts.Piece;
+import io.regionfs.data.PartWrite.Piece;
 import java.util.List;
 
 /**
@@ -36,7 +36,7 @@ final class KnownSize {
     do { // another thread may have noted an older word meanwhile
       size = parts.size(FIRST);
       words[FIRST] = parts.regions().get(FIRST).sizeWordSeen();
-    } while (words[FIRST] == RemoteRegionState.UNKNOWN || Slot.sizeOf(words[FIRST]) < size);
+    } while (words[FIRST] == Slot.UNKNOWN || Slot.sizeOf(words[FIRST]) < size);
     return new KnownSize(words);
   }
 
@@ -65,7 +65,7 @@ final class KnownSize {
   }
 
   private static boolean reaches(long word, Piece piece) {
-    return word != RemoteRegionState.UNKNOWN
+    return word != Slot.UNKNOWN
         && !Slot.isDirect(word)
         && Slot.sizeOf(word) != SizeChange.IN_DOUBT
         && Slot.sizeOf(word) >= piece.end();

@@ -276,7 +276,7 @@ public final class LayoutRegion implements Region {
         elsewhere |= !home.equals(sentTo);
         return region.findAppend(new AppendQuery(id, now - sentAt, elsewhere, false));
       }
-      return view.layout.wanted() > 1 && now - homeSeenAt > RemoteRegionState.SAME_HOME_NANOS
+      return view.layout.wanted() > 1 && now - homeSeenAt > AppendQuery.SAME_HOME_NANOS
           ? region.findAppend(new AppendQuery(id, 0, false, false))
           : -1;
     }
@@ -296,9 +296,11 @@ public final class LayoutRegion implements Region {
 
   @Override
   public long copyFrom(Region source, long from, long to, long length) {
-    if (!(source instanceof LayoutRegion file)
-        || !(file.view.region instanceof RemoteRegion other)
-        || !file.confirmStillIn(other)) {
+    if (!(source instanceof LayoutRegion file)) {
+      return NOT_AT_HOME;
+    }
+    Region other = file.view.region;
+    if (!other.isAtAnotherHost() || !file.confirmStillIn(other)) {
       return NOT_AT_HOME;
     }
     long copied = follow(to, length, region -> copyAtHome(region, other, from, to, length));

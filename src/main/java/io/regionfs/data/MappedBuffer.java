@@ -1,7 +1,6 @@
 package io.regionfs.data;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.data.Transfer.Local;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.KernelPage;
@@ -12,12 +11,23 @@ import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.RegisteredMemory;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Mapped memory, registered as the local end of transfers. With the software device, a page takes
  * memory when it is first touched. An RDMA device locks all pages when they are registered.
  */
 public final class MappedBuffer implements TransferBuffer {
+  /** Registered memory of this host. */
+  record Local(long address, int key, BufferTurn.@Nullable Unregistered unregistered) {
+    Local(long address, int key) {
+      this(address, key, null);
+    }
+
+    Local plus(long bytes) {
+      return new Local(address + bytes, key, unregistered);
+    }
+  }
 
   private final Local start;
   private final int capacity;
@@ -132,6 +142,16 @@ public final class MappedBuffer implements TransferBuffer {
       return mapped;
     }
     throw new IllegalArgumentException("not a registered buffer: " + buffer.getClass());
+  }
+
+  /** Where a range of a buffer begins. The range has to lie within the buffer. */
+  static Local local(TransferBuffer source, int position, int length) {
+    MappedBuffer buffer = of(source);
+    if (position < 0 || length < 0 || position > buffer.capacity() - length) {
+      throw new IllegalArgumentException(
+          length + " bytes at " + position + " of a buffer of " + buffer.capacity());
+    }
+    return buffer.at(position);
   }
 
   @Override

@@ -314,7 +314,7 @@ public final class MemoryBatch {
           execute(pace, deadline);
           clearDevice();
         }
-        cards.mark(work, offsets[i], ends[i]);
+        work.mark(cards, offsets[i], ends[i]);
       }
     }
   }

@@ -2,7 +2,7 @@ package io.regionfs.data;
 
 import static io.regionfs.data.Parts.FIRST;
 
-import io.regionfs.data.Parts.Piece;
+import io.regionfs.data.PartWrite.Piece;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;

@@ -1,7 +1,6 @@
 package io.regionfs.data;
 
-import io.regionfs.data.Parts.Piece;
-import io.regionfs.data.Transfer.Local;
+import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.model.Layout;
 import java.util.List;
 
@@ -11,6 +10,13 @@ public final class PartWrite {
   private final List<Piece> pieces;
   private final TransferBuffer source;
   private final long origin;
+
+  /** Bytes in sequence that belong to one part. */
+  record Piece(int part, long offset, int length) {
+    long end() {
+      return offset + length;
+    }
+  }
 
   /** Takes the arguments of {@link Region#write}. */
   public interface PieceWriter {
@@ -58,7 +64,7 @@ public final class PartWrite {
   }
 
   Local local(Piece piece) {
-    return RemoteRegion.local(source, (int) (piece.offset() - origin), piece.length());
+    return MappedBuffer.local(source, (int) (piece.offset() - origin), piece.length());
   }
 
   public void oneByOne(PieceWriter writer) {

@@ -1,5 +1,6 @@
 package io.regionfs.data;
 
+import io.regionfs.data.PartWrite.Piece;
 import io.regionfs.model.Layout;
 import io.regionfs.model.RegionStat;
 import io.regionfs.threads.Environment;
@@ -23,13 +24,6 @@ record Parts(Environment environment, Layout layout, List<Region> regions) {
 
   /** Most bytes of a piece: a primary with backups overwrites no more in one call. */
   private static final int MOST_PIECE_BYTES = 1 << 20;
-
-  /** Bytes in sequence that belong to one part. */
-  record Piece(int part, long offset, int length) {
-    long end() {
-      return offset + length;
-    }
-  }
 
   int count() {
     return regions.size();
@@ -82,12 +76,12 @@ record Parts(Environment environment, Layout layout, List<Region> regions) {
    */
   void forEachBatch(List<Piece> pieces, BiConsumer<Region, List<Piece>> use) {
     Map<Integer, List<Piece>> byPart = new LinkedHashMap<>();
-    pieces.forEach(piece -> byPart.computeIfAbsent(piece.part, p -> new ArrayList<>()).add(piece));
+    pieces.forEach(piece -> byPart.computeIfAbsent(piece.part(), p -> new ArrayList<>()).add(piece));
     List<Runnable> works = new ArrayList<>();
     byPart.forEach(
         (part, some) -> works.add(() -> change(part, region -> inBatches(region, some, use))));
     if (works.size() < 2
-        || pieces.get(pieces.size() - 1).end() - pieces.get(0).offset < FanOut.LEAST_BYTES) {
+        || pieces.get(pieces.size() - 1).end() - pieces.get(0).offset() < FanOut.LEAST_BYTES) {
       works.forEach(Runnable::run);
     } else {
       FanOut.run(environment, works);
@@ -99,8 +93,8 @@ record Parts(Environment environment, Layout layout, List<Region> regions) {
     int from = 0;
     int bytes = 0;
     for (int next = 1; next <= pieces.size(); next++) {
-      bytes += pieces.get(next - 1).length;
-      if (next == pieces.size() || bytes + pieces.get(next).length > MOST_PIECE_BYTES) {
+      bytes += pieces.get(next - 1).length();
+      if (next == pieces.size() || bytes + pieces.get(next).length() > MOST_PIECE_BYTES) {
         use.accept(region, pieces.subList(from, next));
         from = next;
         bytes = 0;

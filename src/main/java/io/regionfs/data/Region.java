@@ -205,10 +205,15 @@ public interface Region extends AutoCloseable {
 
   /**
    * The {@link Slot} size word that an operation of this object has seen last, without asking the
-   * home; {@link RemoteRegionState#UNKNOWN} if there is none.
+   * home; {@link Slot#UNKNOWN} if there is none.
    */
   default long sizeWordSeen() {
-    return RemoteRegionState.UNKNOWN;
+    return Slot.UNKNOWN;
+  }
+
+  /** Whether this is one region of another host, from which a home can {@link #copyFrom copy}. */
+  default boolean isAtAnotherHost() {
+    return false;
   }
 
   /** The result of {@link #copyFrom} if the home cannot copy. */

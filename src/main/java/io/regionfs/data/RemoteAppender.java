@@ -1,6 +1,6 @@
 package io.regionfs.data;
 
-import io.regionfs.data.Transfer.Local;
+import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.Append;
@@ -120,7 +120,7 @@ final class RemoteAppender {
    */
   long extend(Extension extension, @Nullable TransferBuffer source, int position, long turn) {
     int span = extension.span();
-    Local local = source == null ? null : RemoteRegion.local(source, position, span);
+    Local local = source == null ? null : MappedBuffer.local(source, position, span);
     Store.Builder store = Store.newBuilder();
     if (local != null && span > MAX_INLINE_BYTES) {
       store =

@@ -1,6 +1,6 @@
 package io.regionfs.data;
 
-import io.regionfs.data.Transfer.Local;
+import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;

@@ -1,6 +1,6 @@
 package io.regionfs.data;
 
-import io.regionfs.data.Transfer.Local;
+import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.TransferException;
@@ -48,7 +48,7 @@ final class RemotePageWriter {
     boolean done = false;
     while (!done) {
       long end = offset + changed.last();
-      if (word == RemoteRegionState.UNKNOWN || end > Slot.sizeOf(word)) {
+      if (word == Slot.UNKNOWN || end > Slot.sizeOf(word)) {
         word = transfer.refreshTo(end);
       }
       long seen = overwrite(transfer, word, offset, changed, local);

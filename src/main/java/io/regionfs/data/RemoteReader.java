@@ -1,6 +1,6 @@
 package io.regionfs.data;
 
-import io.regionfs.data.Transfer.Local;
+import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.TransferException;
 
@@ -63,6 +63,6 @@ final class RemoteReader {
   }
 
   private static long endOf(long word) {
-    return word == RemoteRegionState.UNKNOWN ? 0 : Slot.sizeOf(word);
+    return word == Slot.UNKNOWN ? 0 : Slot.sizeOf(word);
   }
 }

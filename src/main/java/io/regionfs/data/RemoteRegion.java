@@ -3,8 +3,8 @@ package io.regionfs.data;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.data.Region.Turn;
-import io.regionfs.data.Transfer.Local;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -264,7 +264,7 @@ final class RemoteRegion implements Region {
     if (length == 0) {
       return;
     }
-    Local local = local(source, position, length);
+    Local local = MappedBuffer.local(source, position, length);
     if (tryWriteByLease(offset, length, new Write(offset, source, position, length))) {
       return;
     }
@@ -285,7 +285,7 @@ final class RemoteRegion implements Region {
   @Override
   public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
     OffsetChecks.checkWrite(offset, changed.last());
-    Local local = local(source, position, changed.last());
+    Local local = MappedBuffer.local(source, position, changed.last());
     RemoteRegionState known = state;
     // The primary passes a mask on to the backups, so it needs no lease.
     if (known != null
@@ -320,7 +320,7 @@ final class RemoteRegion implements Region {
               place.writer,
               offset,
               length,
-              local(source, position, length),
+              MappedBuffer.local(source, position, length),
               announced);
     }
   }
@@ -337,14 +337,18 @@ final class RemoteRegion implements Region {
 
   @Override
   public long append(TransferBuffer source, int position, int length, long id) {
-    return appender.append(HomeCall.newBuilder(), length, local(source, position, length), id);
+    return appender.append(
+        HomeCall.newBuilder(), length, MappedBuffer.local(source, position, length), id);
   }
 
   @Override
   public long appendAt(long size, TransferBuffer source, int position, int length, long id) {
     long offset =
         appender.append(
-            HomeCall.newBuilder().setAppendAt(size), length, local(source, position, length), id);
+            HomeCall.newBuilder().setAppendAt(size),
+            length,
+            MappedBuffer.local(source, position, length),
+            id);
     writer.noteSequence(offset, length); // the primary reserves memory before each append
     return offset;
   }
@@ -352,6 +356,11 @@ final class RemoteRegion implements Region {
   @Override
   public long findAppend(AppendQuery query) {
     return appender.find(query);
+  }
+
+  @Override
+  public boolean isAtAnotherHost() {
+    return true;
   }
 
   @Override
@@ -410,7 +419,7 @@ final class RemoteRegion implements Region {
   @Override
   public long sizeWordSeen() {
     RemoteRegionState at = state;
-    return at == null ? RemoteRegionState.UNKNOWN : at.sizeWord();
+    return at == null ? Slot.UNKNOWN : at.sizeWord();
   }
 
   /** For what a write has seen on another way to the home. {@link KnownSize} relies on it. */
@@ -600,15 +609,6 @@ final class RemoteRegion implements Region {
 
   private Duration deadline(long bytes) {
     return homes.options().attemptFor(bytes);
-  }
-
-  static Local local(TransferBuffer source, int position, int length) {
-    MappedBuffer buffer = MappedBuffer.of(source);
-    if (position < 0 || length < 0 || position > buffer.capacity() - length) {
-      throw new IllegalArgumentException(
-          length + " bytes at " + position + " of a buffer of " + buffer.capacity());
-    }
-    return buffer.at(position);
   }
 
   /** The home then frees what was allocated ahead of the writes under the lease. */

@@ -5,7 +5,6 @@ import io.regionfs.proto.Attached;
 import io.regionfs.proto.Exposure;
 import io.regionfs.proto.Exposures;
 import io.regionfs.proto.SizeSwap;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,14 +14,6 @@ import org.jspecify.annotations.Nullable;
  * region.
  */
 final class RemoteRegionState {
-  /**
-   * The size word is not known. In practice no size word has all bits set: it would belong to a
-   * direct region of the largest size, in the last epoch.
-   */
-  static final long UNKNOWN = -1;
-
-  /** Less than the time from a home's last answer to the end of its lease. */
-  static final long SAME_HOME_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private final HomeConnection link;
   private final long slotAddress;
@@ -35,7 +26,7 @@ final class RemoteRegionState {
   /** The {@link KnownRound} of the exposures. It is written after them. */
   private volatile long round;
 
-  private volatile long sizeWord = UNKNOWN;
+  private volatile long sizeWord = Slot.UNKNOWN;
   private volatile long mtimeNanos;
   private volatile long ctimeNanos;
   private volatile long stampedNanos;
@@ -70,7 +61,7 @@ final class RemoteRegionState {
   }
 
   boolean mayBeReplacedAt(long nanos) {
-    return nanos - confirmedAt > SAME_HOME_NANOS;
+    return nanos - confirmedAt > AppendQuery.SAME_HOME_NANOS;
   }
 
   void onConfirmed(long askedAt) {
@@ -135,7 +126,7 @@ final class RemoteRegionState {
     exposures = exposures.without(from, to);
   }
 
-  /** The size word last seen, or {@link #UNKNOWN}. */
+  /** The size word last seen, or {@link Slot#UNKNOWN}. */
   long sizeWord() {
     return sizeWord;
   }
@@ -143,7 +134,7 @@ final class RemoteRegionState {
   /** Whether the region was direct when its size word was last seen. */
   boolean isDirect() {
     long word = sizeWord;
-    return word != UNKNOWN && Slot.isDirect(word);
+    return word != Slot.UNKNOWN && Slot.isDirect(word);
   }
 
   /**
@@ -153,7 +144,9 @@ final class RemoteRegionState {
   void sizeWord(long word) {
     long before = sizeWord;
     sizeWord = word;
-    if (before != UNKNOWN && word != UNKNOWN && Slot.epochOf(before) != Slot.epochOf(word)) {
+    if (before != Slot.UNKNOWN
+        && word != Slot.UNKNOWN
+        && Slot.epochOf(before) != Slot.epochOf(word)) {
       forget(Math.max(0, Math.min(Slot.sizeOf(before), Slot.sizeOf(word)) - 1), Long.MAX_VALUE);
     }
   }

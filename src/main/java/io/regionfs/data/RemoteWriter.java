@@ -1,6 +1,6 @@
 package io.regionfs.data;
 
-import io.regionfs.data.Transfer.Local;
+import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.Allocate;
@@ -58,7 +58,7 @@ final class RemoteWriter {
    */
   static final long MOST_AHEAD = 64L << 20;
 
-  static final long DONE = RemoteRegionState.UNKNOWN;
+  static final long DONE = Slot.UNKNOWN;
 
   /**
    * Where the last write ended. {@link #sequentialBytes} bytes were written up to there without a
@@ -120,7 +120,7 @@ final class RemoteWriter {
   void write(Transfer transfer, long offset, int length, Local local)
       throws TransferException, RpcException, InterruptedException {
     long word = transfer.region().sizeWord();
-    if (word == RemoteRegionState.UNKNOWN) {
+    if (word == Slot.UNKNOWN) {
       word = transfer.refresh();
     }
     while (word != DONE) {
@@ -136,7 +136,7 @@ final class RemoteWriter {
   boolean prepare(Transfer transfer, long offset, int length)
       throws TransferException, RpcException, InterruptedException {
     long word = transfer.region().sizeWord();
-    if (word == RemoteRegionState.UNKNOWN || offset > Slot.sizeOf(word)) {
+    if (word == Slot.UNKNOWN || offset > Slot.sizeOf(word)) {
       word = transfer.refresh();
     }
     return offset <= Slot.sizeOf(word)
@@ -152,7 +152,7 @@ final class RemoteWriter {
       throws TransferException, RpcException, InterruptedException {
     long end = offset + length;
     long word = transfer.region().sizeWord();
-    boolean exact = !ahead || word == RemoteRegionState.UNKNOWN;
+    boolean exact = !ahead || word == Slot.UNKNOWN;
     return writable(transfer, offset, end, exact ? end : wantedEnd(word, offset, length)) != null;
   }
 
@@ -242,9 +242,7 @@ final class RemoteWriter {
     long end = offset + length;
     long word = region.sizeWord();
     ExposureMap map = transfer.exposures();
-    if (word == RemoteRegionState.UNKNOWN
-        || end > Slot.sizeOf(word)
-        || !map.covers(offset, end, true)) {
+    if (word == Slot.UNKNOWN || end > Slot.sizeOf(word) || !map.covers(offset, end, true)) {
       return false;
     }
     transfer.clear();

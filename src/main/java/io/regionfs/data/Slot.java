@@ -60,6 +60,12 @@ public final class Slot {
   /** The host was the region's home, and others had copies. One of these may be the home by now. */
   public static final long HAS_COPIES = 3;
 
+  /**
+   * The size word is not known. In practice no size word has all bits set: it would belong to a
+   * direct region of the largest size, in the last epoch.
+   */
+  static final long UNKNOWN = -1;
+
   private static final long NANOS_PER_SECOND = 1_000_000_000L;
   private static final int STATE_BITS = 8;
   private static final int SIZE_BITS = 47;

@@ -1,6 +1,6 @@
 package io.regionfs.data;
 
-import io.regionfs.data.Transfer.Local;
+import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.verbs.TransferException;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package io.regionfs.data;
 
-import io.regionfs.data.Parts.Piece;
+import io.regionfs.data.PartWrite.Piece;
 import io.regionfs.model.Layout;
 import io.regionfs.proto.FurtherStripes;
 import io.regionfs.rpc.RpcException;
@@ -37,7 +37,7 @@ final class StripeWriter {
   boolean tryWrite(Transfer transfer, PartWrite write)
       throws TransferException, RpcException, InterruptedException {
     long word = transfer.region().sizeWord();
-    if (word == RemoteRegionState.UNKNOWN || !write.follows(Slot.sizeOf(word))) {
+    if (word == Slot.UNKNOWN || !write.follows(Slot.sizeOf(word))) {
       word = transfer.refresh();
     }
     return !Slot.isDirect(word)

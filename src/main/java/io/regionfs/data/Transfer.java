@@ -3,6 +3,7 @@ package io.regionfs.data;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.Changes.Range;
 import io.regionfs.data.ExposureMap.Entry;
+import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -135,7 +136,7 @@ final class Transfer implements AutoCloseable {
     if (unmarked != null && !region.mayNeedCards()) {
       Cards cards = region.cards();
       if (cards != null) {
-        cards.mark(work, unmarked.from(), unmarked.to());
+        work.mark(cards, unmarked.from(), unmarked.to());
       }
       unmarked = null;
     }
@@ -494,13 +495,13 @@ final class Transfer implements AutoCloseable {
       Entry entry = map.next(position);
       long start = entry == null ? to : Math.min(to, Math.max(entry.offset(), position));
       if (start > position) {
-        Memory.fill(local.address + (position - from), start - position, (byte) 0);
+        Memory.fill(local.address() + (position - from), start - position, (byte) 0);
         holes += start - position;
         position = start;
       } else if (entry != null) {
         long end = nextPiece(position, Math.min(to, entry.end()), to - from);
         batch.read(
-            local.address + (position - from),
+            local.address() + (position - from),
             keyOf(local),
             entry.addressOf(position),
             entry.key(),
@@ -532,7 +533,7 @@ final class Transfer implements AutoCloseable {
     while (position < to) {
       Entry entry = map.at(position);
       long end = nextPiece(position, Math.min(to, entry.end()), to - from);
-      long part = local.address + (position - from);
+      long part = local.address() + (position - from);
       int length = (int) (end - position);
       if (batch.size() == storedTo) {
         batch.writePart(part, keyOf(local), entry.addressOf(position), entry.key(), length);
@@ -565,22 +566,11 @@ final class Transfer implements AutoCloseable {
     return end;
   }
 
-  /** Registered memory of this host. */
-  record Local(long address, int key, BufferTurn.@Nullable Unregistered unregistered) {
-    Local(long address, int key) {
-      this(address, key, null);
-    }
-
-    Local plus(long bytes) {
-      return new Local(address + bytes, key, unregistered);
-    }
-  }
-
   /** Registers the memory until the batch ends, if it is not always so. */
   private int keyOf(Local local) throws InterruptedException {
-    BufferTurn.Unregistered buffer = local.unregistered;
+    BufferTurn.Unregistered buffer = local.unregistered();
     if (buffer == null) {
-      return local.key;
+      return local.key();
     }
     if (turn == null) {
       turn = buffer.awaitTurn();
