@@ -29,7 +29,16 @@ public final class BackingFiles {
   private final boolean makesHugePages;
 
   /** Null until the regions of a former process are recovered. */
-  private volatile @Nullable CleanerWatch cleaners;
+  private volatile @Nullable Watch cleaners;
+
+  /** Looks after a directory from which other programs may remove files. */
+  interface Watch {
+    /** An operation has missed a file. Returns whether the directory can be used. */
+    boolean onMissingFile();
+
+    /** Why the directory cannot be used; empty: it can. */
+    String trouble();
+  }
 
   /** Something to do with an open file. */
   @FunctionalInterface
@@ -50,30 +59,30 @@ public final class BackingFiles {
     this.prefix = (directory + "/").getBytes(Charset.defaultCharset());
   }
 
-  /** The files of another directory, under the same {@link CleanerWatch}. */
+  /** The files of another directory, under the same {@link Watch}. */
   BackingFiles beside(Path other, boolean hugePages) {
     BackingFiles files = new BackingFiles(other, hugePages);
     files.cleaners = cleaners;
     return files;
   }
 
-  void watchBy(CleanerWatch watch) {
+  void watchBy(Watch watch) {
     cleaners = watch;
   }
 
-  /** As {@link CleanerWatch#onMissingFile}. */
+  /** As {@link Watch#onMissingFile}. */
   private boolean reportMissing() {
-    CleanerWatch watch = cleaners;
+    Watch watch = cleaners;
     return watch != null && watch.onMissingFile();
   }
 
   /** Whether the directory was removed, and may be another user's now. */
   private boolean isUnusable() {
-    CleanerWatch watch = cleaners;
+    Watch watch = cleaners;
     return watch != null && !watch.trouble().isEmpty();
   }
 
-  /** Only the {@link CleanerWatch} may make the directories above it. */
+  /** Only the {@link Watch} may make the directories above it. */
   void makeDirectory() throws IOException {
     if (Files.notExists(directory.getParent()) && !reportMissing()) {
       throw new IOException(directory.getParent() + " was removed");
@@ -169,8 +178,8 @@ public final class BackingFiles {
   private static void reserveHuge(int fd, long from, long to) {
     long first = Pages.upHuge(from);
     long end = to & -Pages.HUGE_BYTES;
-    for (long at = first; at < end; at += MappedChunk.BYTES) {
-      long bytes = Math.min(MappedChunk.BYTES, end - at);
+    for (long at = first; at < end; at += Pages.CHUNK_BYTES) {
+      long bytes = Math.min(Pages.CHUNK_BYTES, end - at);
       long address = C.mmap(0, bytes, LibC.PROT_READ | LibC.PROT_WRITE, LibC.MAP_SHARED, fd, at);
       if (address == -1) {
         return;
@@ -190,8 +199,8 @@ public final class BackingFiles {
    * interrupts the call.
    */
   private static void reserveRange(int fd, InodeId inode, long from, long to) {
-    for (long at = from; at < to; at += MappedChunk.BYTES) {
-      fallocate(fd, inode, LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(MappedChunk.BYTES, to - at));
+    for (long at = from; at < to; at += Pages.CHUNK_BYTES) {
+      fallocate(fd, inode, LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(Pages.CHUNK_BYTES, to - at));
     }
   }
 
@@ -339,7 +348,7 @@ public final class BackingFiles {
         0,
         fd -> {
           long end = check("lseek", inode, C.lseek(fd, 0, LibC.SEEK_END));
-          long length = MappedChunk.endAround(Math.max(0, end - 1));
+          long length = Pages.endOfChunk(Math.max(0, end - 1));
           check("ftruncate", inode, C.ftruncate(fd, length));
           scan(fd, inode, length, found);
           return length;

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * periodic <em>probe</em> of the directory and of the next few regions has. inotify would report
  * each of the node's own removals too, and a user has few instances of it.
  */
-public final class CleanerWatch implements AutoCloseable {
+public final class CleanerWatch implements BackingFiles.Watch, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(CleanerWatch.class);
   private static final Duration PROBE_PERIOD = Duration.ofSeconds(2);
   private static final int PROBED_REGIONS = 500;
@@ -63,7 +63,7 @@ public final class CleanerWatch implements AutoCloseable {
     probe.runWithin(PROBE_PERIOD);
   }
 
-  /** Why the directory cannot be used; empty: it can. */
+  @Override
   public String trouble() {
     return trouble;
   }
@@ -73,8 +73,8 @@ public final class CleanerWatch implements AutoCloseable {
     return renewDirectory() && !slots.hasDetachedSlots();
   }
 
-  /** An operation has missed a file. Returns whether the directory can be used. */
-  boolean onMissingFile() {
+  @Override
+  public boolean onMissingFile() {
     sweep.runWithin(Duration.ZERO);
     return renewDirectory();
   }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MappedChunk {
   /** Also the longest exposure. */
-  public static final long BYTES = 64L << 20;
+  public static final long BYTES = Pages.CHUNK_BYTES;
 
   private static final int RETIRED = -1;
 

@@ -9,6 +9,9 @@ public final class Pages {
   /** Of a huge page. */
   public static final long HUGE_BYTES = HugePages.BYTES;
 
+  /** A region's file is mapped in chunks of this size, and no system call allocates more. */
+  static final long CHUNK_BYTES = 64L << 20;
+
   private Pages() {}
 
   public static long down(long position) {
@@ -28,5 +31,10 @@ public final class Pages {
    */
   static long upHuge(long position) {
     return (position + HUGE_BYTES - 1) & -HUGE_BYTES;
+  }
+
+  /** The end of the chunk that contains a position. */
+  static long endOfChunk(long position) {
+    return (position / CHUNK_BYTES + 1) * CHUNK_BYTES;
   }
 }

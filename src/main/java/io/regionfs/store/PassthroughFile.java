@@ -243,9 +243,9 @@ final class PassthroughFile implements AutoCloseable {
 
   /** Gives memory to a range of any length, which may be beyond the end of the file. */
   void reserve(long from, long to) {
-    for (long at = from; at < to; at += MappedChunk.BYTES) {
+    for (long at = from; at < to; at += Pages.CHUNK_BYTES) {
       BackingFiles.fallocate(
-          fd, inode, LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(MappedChunk.BYTES, to - at));
+          fd, inode, LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(Pages.CHUNK_BYTES, to - at));
     }
   }
 
