@@ -35,9 +35,6 @@ final class ChangePoller implements AutoCloseable {
   /** Time until a home that did not answer is asked again. */
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
-  /** No more than one page fault fetches. They are read again sooner than they are compared. */
-  static final long FEW_BYTES = 128 << 10;
-
   private static final int THREADS = 16;
 
   private final Metadata metadata;
@@ -122,13 +119,9 @@ final class ChangePoller implements AutoCloseable {
     return watched.containsKey(pages);
   }
 
-  static boolean areMany(InodePages pages) {
-    return pages.mayBeKept() && pages.keptBytes() > FEW_BYTES;
-  }
-
   /** See {@link KeptPages#areFollowed}. */
   boolean followsMany(InodePages pages) {
-    return coherence == Coherence.OPEN && areMany(pages);
+    return coherence == Coherence.OPEN && pages.areMany();
   }
 
   /** See {@link KeptPages#tryFollowTimes}. */

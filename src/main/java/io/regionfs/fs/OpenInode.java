@@ -612,7 +612,7 @@ final class OpenInode {
     lock.lock();
     try {
       if (storers > 0 && --storers == 0) {
-        pages().endStores(opens > 1 && ChangePoller.areMany(pages()));
+        pages().endStores(opens > 1 && pages().areMany());
       }
     } finally {
       lock.unlock();

@@ -95,7 +95,7 @@ final class PageCoherence implements KeptPages, AutoCloseable {
 
   @Override
   public void onEarlierKept(InodeId inode, long size) {
-    InodePages pages = size > ChangePoller.FEW_BYTES ? inodes.pages(inode) : null;
+    InodePages pages = size > InodePages.FEW_BYTES ? inodes.pages(inode) : null;
     if (pages != null) {
       pages.onEarlierKept(size);
     }
@@ -174,7 +174,7 @@ final class PageCoherence implements KeptPages, AutoCloseable {
     if (pages == null || listener == null || (!dropsAll && staysAtLock(pages, listener))) {
       return;
     }
-    boolean mapped = ChangePoller.areMany(pages) && listener.isMapped(inode);
+    boolean mapped = pages.areMany() && listener.isMapped(inode);
     if (!dropsAll && areCurrent(inode) && (mapped || pages.countLock() > LOCKS_THAT_DROP)) {
       pages.writeBack(listener);
     } else if (!dropsAll && mapped) {
@@ -217,7 +217,7 @@ final class PageCoherence implements KeptPages, AutoCloseable {
     if (pages == null || listener == null) {
       return;
     }
-    if (ChangePoller.areMany(pages)) {
+    if (pages.areMany()) {
       pages.writeBack(listener, Range.ALL); // setxattr(2) holds the lock of the inode
       updateOrDrop(pages, listener);
     } else {

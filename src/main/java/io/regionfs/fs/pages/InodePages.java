@@ -50,6 +50,9 @@ import org.jspecify.annotations.Nullable;
  * memory.
  */
 public final class InodePages {
+  /** No more than one page fault fetches. They are read again sooner than they are compared. */
+  public static final long FEW_BYTES = 128 << 10;
+
   private static final int PAGE = KernelPage.BYTES;
 
   private static final Duration PATIENCE = Duration.ofSeconds(1);
@@ -604,6 +607,11 @@ public final class InodePages {
     }
     long known = writable ? PageDigest.NONE : digests.digest(page);
     return known == PageDigest.NONE ? OptionalLong.empty() : OptionalLong.of(known);
+  }
+
+  /** Whether the kernel may keep more than {@link #FEW_BYTES}. */
+  public boolean areMany() {
+    return mayBeKept() && keptBytes() > FEW_BYTES;
   }
 
   /** An estimate of what the kernel keeps. */
