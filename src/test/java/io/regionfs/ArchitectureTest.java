@@ -5,12 +5,12 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noFields;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import io.regionfs.model.Errno;
+import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Map;
@@ -20,10 +20,8 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestFactory;
 
 /** The layer map of docs/architecture.md as tests: change both together. */
 @Tag("slow")
@@ -149,46 +147,33 @@ class ArchitectureTest {
           .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
           .importPackages("io.regionfs");
 
-  @TestFactory
-  Stream<DynamicTest> packagesImportOnlyWhatTheMapAllows() {
-    return MAY_IMPORT.entrySet().stream()
-        .map(
-            layer ->
-                DynamicTest.dynamicTest(
-                    layer.getKey(), () -> checkLayer(layer.getKey(), layer.getValue())));
+  @Test
+  void packagesImportOnlyWhatTheMapAllows() throws IOException {
+    assertThat(PackageUse.all(CLASSES))
+        .isNotEmpty()
+        .filteredOn(use -> !mayImport(layerOf(use.from()), layerOf(use.to())))
+        .isEmpty();
   }
 
-  private static void checkLayer(String layer, Set<String> allowed) {
-    noClasses()
-        .that()
-        .resideInAPackage(layer.equals(LIBRARY) ? LIBRARY : BASE + layer + "..")
-        .should()
-        .dependOnClassesThat(inRegionFsOutside(layer, allowed))
-        .check(CLASSES);
+  private static boolean mayImport(String layer, String other) {
+    return other.equals(layer)
+        || other.equals(THREADS)
+        || MAY_IMPORT.getOrDefault(layer, Set.of()).contains(other);
   }
 
-  private static DescribedPredicate<JavaClass> inRegionFsOutside(String self, Set<String> allowed) {
-    return DescribedPredicate.describe(
-        "are in RegionFS but in none of " + allowed,
-        target ->
-            (target.getPackageName() + ".").startsWith(BASE)
-                && !layerOf(target).equals(self)
-                && !layerOf(target).equals(THREADS)
-                && !allowed.contains(layerOf(target)));
-  }
-
-  private static String layerOf(JavaClass target) {
-    if (target.getPackageName().length() < BASE.length()) {
+  private static String layerOf(String packageName) {
+    if (packageName.length() < BASE.length()) {
       return LIBRARY;
     }
-    String below = target.getPackageName().substring(BASE.length());
+    String below = packageName.substring(BASE.length());
     int dot = below.indexOf('.');
     return dot < 0 ? below : below.substring(0, dot);
   }
 
   @Test
   void everyPackageIsOnTheMap() {
-    assertThat(CLASSES.stream().map(ArchitectureTest::layerOf)).isSubsetOf(MAY_IMPORT.keySet());
+    assertThat(CLASSES.stream().map(one -> layerOf(one.getPackageName())).distinct())
+        .containsExactlyInAnyOrderElementsOf(MAY_IMPORT.keySet());
   }
 
   @Test
@@ -317,7 +302,7 @@ class ArchitectureTest {
                     c ->
                         c.getPackageName()
                             .matches(
-                                "io.regionfs.(replication|metaserver(?!.raft).*|cache.*|origin|meta|fs(.pages)?|delegation|data|placement|store.*|dataserver)"))
+                                "io.regionfs.(replication|metaserver(?!.raft).*|cache.*|origin|meta(.client)?|fs.*|delegation|data.*|placement|store.*)"))
                 .flatMap(c -> c.getAccessesFromSelf().stream())
                 .filter(access -> direct.matcher(access.getTarget().getFullName()).matches()))
         .isEmpty();
@@ -329,7 +314,7 @@ class ArchitectureTest {
         .that()
         .resideInAPackage("io.regionfs.metaserver..")
         .and()
-        .resideOutsideOfPackage("io.regionfs.metaserver.state")
+        .resideOutsideOfPackage("io.regionfs.metaserver.state..")
         .should()
         .dependOnClassesThat()
         .haveNameMatching("io.regionfs.proto.(Link|Remove|Rename)")

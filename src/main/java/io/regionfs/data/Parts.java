@@ -76,7 +76,8 @@ record Parts(Environment environment, Layout layout, List<Region> regions) {
    */
   void forEachBatch(List<Piece> pieces, BiConsumer<Region, List<Piece>> use) {
     Map<Integer, List<Piece>> byPart = new LinkedHashMap<>();
-    pieces.forEach(piece -> byPart.computeIfAbsent(piece.part(), p -> new ArrayList<>()).add(piece));
+    pieces.forEach(
+        piece -> byPart.computeIfAbsent(piece.part(), p -> new ArrayList<>()).add(piece));
     List<Runnable> works = new ArrayList<>();
     byPart.forEach(
         (part, some) -> works.add(() -> change(part, region -> inBatches(region, some, use))));

@@ -14,7 +14,6 @@ import io.regionfs.model.NodeId;
 import io.regionfs.threads.DeferredTask;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
-import io.regionfs.verbs.Batch;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
