@@ -48,6 +48,9 @@ record DiskSource(FetchContext context, Attributes file, OriginSource origin)
     if (range.length() == 0 || CachedCopy.pieceAt(range.offset()) != CachedCopy.pieceAt(last)) {
       throw new FsException(Errno.EINVAL, "the range is not within one piece");
     }
+    if (range.offset() >= CachedCopy.PIECE_BYTES) {
+      origin.onMissCounted();
+    }
     long address = Memory.allocate(range.length());
     try {
       return readHere(range, address, context.environment().nanos())

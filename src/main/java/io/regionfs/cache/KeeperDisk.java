@@ -44,7 +44,7 @@ final class KeeperDisk {
   @GuardedBy("this")
   private final Map<InodeId, RecentFile> recent = new LinkedHashMap<>(16, 0.75f, true);
 
-  /** Short reads of one piece share its load. */
+  /** Reads of one piece share its load. */
   private final Map<PieceKey, CompletableFuture<Void>> loading = new ConcurrentHashMap<>();
 
   private record OfCache(Instant began, KnownPieces known, LongAdder readBytes) {}
@@ -74,14 +74,9 @@ final class KeeperDisk {
       Attributes file, Range range, long address, ObjLongConsumer<Range> origin, long since) {
     try {
       Piece piece = new Piece(file, CachedCopy.pieceAt(range.offset()), since);
-      if (piece.read(range, address)) {
-        return true;
-      }
-      if (range.length() == piece.length) {
-        piece.load(range.until(), address, origin);
-        return true;
-      }
-      return !piece.isPeek(range) && disk.isTaking() && piece.loadFor(range, address, origin);
+      return piece.read(range, address)
+          || ((range.length() == piece.length || (!piece.isPeek(range) && disk.isTaking()))
+              && piece.loadOnce(range, address, origin));
     } catch (InterruptedException e) {
       throw FetchPool.interrupted(file.inode(), e);
     }
@@ -182,7 +177,7 @@ final class KeeperDisk {
       return first && !file.isSmall() && range.length() < PieceAdmission.STREAMED_BYTES;
     }
 
-    void load(long until, long address, ObjLongConsumer<Range> origin) {
+    private void load(long until, long address, ObjLongConsumer<Range> origin) {
       long start = CachedCopy.startOf(index);
       origin.accept(new Range(start, length, Math.max(until, start + length)), address);
       if (!sampled) {
@@ -193,8 +188,8 @@ final class KeeperDisk {
               .thenAccept(stored -> cache.known.set(file.inode(), index, length, stored));
     }
 
-    /** Loads the whole piece for a part of it. */
-    boolean loadFor(Range range, long address, ObjLongConsumer<Range> origin)
+    /** Loads the whole piece, also for a part of it, unless another thread has just done that. */
+    boolean loadOnce(Range range, long address, ObjLongConsumer<Range> origin)
         throws InterruptedException {
       CompletableFuture<Void> own = new CompletableFuture<>();
       CompletableFuture<Void> other = loading.putIfAbsent(key, own);
@@ -204,9 +199,16 @@ final class KeeperDisk {
       }
       long whole = 0;
       try {
-        whole = Memory.allocate(length);
-        load(range.until(), whole, origin);
-        Memory.copy(whole + range.offset() - CachedCopy.startOf(index), address, range.length());
+        if ((disk.isQueued(key) || cache.known.has(file.inode(), index)) && read(range, address)) {
+          return true;
+        }
+        if (range.length() == length) {
+          load(range.until(), address, origin);
+        } else {
+          whole = Memory.allocate(length);
+          load(range.until(), whole, origin);
+          Memory.copy(whole + range.offset() - CachedCopy.startOf(index), address, range.length());
+        }
         return true;
       } finally {
         Memory.free(whole);

@@ -89,6 +89,11 @@ final class OriginSource implements PieceSource.Last {
     }
   }
 
+  /** Another source has counted the miss of this open. */
+  void onMissCounted() {
+    missed.set(true);
+  }
+
   boolean isTolerant() {
     return tolerant;
   }

@@ -24,6 +24,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -261,6 +262,19 @@ class KeeperDiskTest {
     // Each of the two disks is asked four times, and then for a twentieth of the time.
     Duration most = quick.plusMillis(2 * 4 * 100).multipliedBy(10).dividedBy(9);
     assertThat(slow.timeOfEpoch()).isLessThan(most);
+  }
+
+  @Test
+  void readersOfOneFileShareItsLoads() throws IOException {
+    write(1, 9 * MIB);
+    Job job = new Job(2 * MIB);
+    var reads =
+        IntStream.range(0, 4)
+            .mapToObj(i -> job.cluster.nodes.get(i % 2))
+            .map(host -> job.cluster.inBackground(() -> job.cache.read(host, 9 * MIB + "-0")))
+            .toList();
+    reads.forEach(read -> assertThat(job.cluster.join(read)).isEqualTo(files.get(9 * MIB + "-0")));
+    assertThat(job.listed().loadedBytes()).isEqualTo(9 * MIB);
   }
 
   @Test

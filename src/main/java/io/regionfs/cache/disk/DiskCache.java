@@ -125,6 +125,10 @@ public final class DiskCache implements AutoCloseable {
     return waiting != null;
   }
 
+  public synchronized boolean isQueued(PieceKey key) {
+    return queued.containsKey(key);
+  }
+
   private boolean isAnswering() {
     return overdue.get() == 0 && environment.nanos() - readsPausedUntil >= 0;
   }

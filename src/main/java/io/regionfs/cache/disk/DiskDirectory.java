@@ -9,6 +9,7 @@ import io.regionfs.posix.MountTable;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.SystemCallException;
+import io.regionfs.posix.UserLabel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,6 +32,7 @@ public final class DiskDirectory implements AutoCloseable {
   static final String USAGE = "usage.regionfs";
 
   private static final int AS_DIRECTORY = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
+  private static final String NAME = "regionfs-cache-" + UserLabel.of(Processes.ownUser()).text();
   private static final Pattern IN_MEMORY = Pattern.compile("(dev)?tmpfs|ramfs|hugetlbfs");
   private static final Pattern OF_NETWORK =
       Pattern.compile(
@@ -47,7 +49,7 @@ public final class DiskDirectory implements AutoCloseable {
   }
 
   private static Path below(Path named) {
-    return named.resolve("regionfs-cache-" + Integer.toUnsignedString(Processes.ownUser()));
+    return named.resolve(NAME);
   }
 
   /** Null if there is none. */
