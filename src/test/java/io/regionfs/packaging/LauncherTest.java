@@ -129,6 +129,16 @@ class LauncherTest {
   }
 
   @Test
+  void commandsHaveACacheOfTheirOwnWhileTheKeyFits() throws Exception {
+    Files.createFile(top.resolve(CACHE + ".commands"));
+    Files.createFile(top.resolve("lib/regionfs-1-all.jsa"));
+    assertThat(launch("agent")).contains(".aot.commands").doesNotContain("AOTCache", "-all.jsa");
+    assertThat(launch("mount -f")).contains("AOTCache").doesNotContain(".aot.commands");
+    write(JAR, "something else\n");
+    assertThat(launch("agent")).doesNotContain(CACHE);
+  }
+
+  @Test
   void commandsPreferTheArchiveOfTheInstallation() throws Exception {
     Files.createFile(top.resolve("lib/regionfs-1-all.jsa"));
     assertThat(launch("status")).contains("-all.jsa").doesNotContain(CACHE);
