@@ -37,6 +37,7 @@ public final class Copier implements AutoCloseable {
   private final String host;
   private final Workers workers = new Workers();
   private final Map<String, Task> orders = new HashMap<>();
+  private final MailboxWatch watch = new MailboxWatch();
   private Mailbox mailbox;
   private long lastBeat = System.nanoTime();
 
@@ -60,6 +61,9 @@ public final class Copier implements AutoCloseable {
    * times a second.
    */
   public void poll() throws IOException {
+    if (orders.isEmpty() && !watch.needsListing(mailbox.modified(), System.nanoTime())) {
+      return;
+    }
     if (!mailbox.has(Mailbox.presenceOf(host))) {
       mailbox = Mailbox.make(directory, target);
       mailbox.claim(Mailbox.presenceOf(host));

@@ -2,6 +2,7 @@ package io.regionfs.persist;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.nio.file.attribute.FileTime;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.Gson;
 import com.google.gson.JsonObject;
@@ -144,6 +145,15 @@ record Mailbox(Path path) {
 
   boolean has(String name) {
     return Files.exists(path.resolve(name));
+  }
+
+  /** When a name has last come or gone; empty if the mailbox cannot be found. */
+  Optional<FileTime> modified() {
+    try {
+      return Optional.of(Files.getLastModifiedTime(path));
+    } catch (IOException e) {
+      return Optional.empty(); // the listing reports it
+    }
   }
 
   List<String> names() throws IOException {

@@ -33,6 +33,7 @@ public final class CommandTree implements AutoCloseable {
   private final List<ProcessHandle> others = ProcessHandle.current().children().toList();
 
   private long command;
+  private Optional<ProcessHandle> started = Optional.empty();
 
   CommandTree() {
     ThisProcess.adoptOrphans(true);
@@ -45,13 +46,14 @@ public final class CommandTree implements AutoCloseable {
         Optional.of(Path.of("").toAbsolutePath()).filter(Directories.resolved(mountPoint)::equals);
     SpawnedProcess process = SpawnedProcess.start(words, inherited, covered);
     command = process.pid();
+    started = ProcessHandle.of(command);
     return process;
   }
 
   /** The command and its orphans. Collects the orphans that have ended. */
   List<ProcessHandle> roots() {
     List<ProcessHandle> roots = new ArrayList<>();
-    for (ProcessHandle child : ProcessHandle.current().children().toList()) {
+    for (ProcessHandle child : children()) {
       if (others.contains(child)) {
         continue;
       }
@@ -65,6 +67,25 @@ public final class CommandTree implements AutoCloseable {
       }
     }
     return roots;
+  }
+
+  /**
+   * Java would read all of /proc, which has thousands of processes on a large host. The kernel gives
+   * orphans to a process's first thread, and lists them if it has CONFIG_PROC_CHILDREN.
+   */
+  private Set<ProcessHandle> children() {
+    Set<ProcessHandle> children = new LinkedHashSet<>(started.stream().toList());
+    Path adopted = Path.of("/proc/self/task", "" + ProcessHandle.current().pid(), "children");
+    try {
+      for (String pid : Files.readString(adopted).split(" ", -1)) {
+        if (!pid.isEmpty()) {
+          ProcessHandle.of(Long.parseLong(pid)).ifPresent(children::add);
+        }
+      }
+    } catch (IOException e) {
+      ProcessHandle.current().children().forEach(children::add);
+    }
+    return children;
   }
 
   /** The numbers for {@link #end(long[])}, with blanks between them. */

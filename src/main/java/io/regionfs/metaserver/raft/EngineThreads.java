@@ -1,5 +1,9 @@
 package io.regionfs.metaserver.raft;
 
+import io.netty.util.HashedWheelTimer;
+import java.lang.reflect.Field;
+import java.lang.reflect.AccessibleObject;
+import java.time.Duration;
 import com.alipay.remoting.TimerHolder;
 import com.alipay.sofa.jraft.closure.InternalClosure;
 import com.alipay.sofa.jraft.core.NodeImpl;
@@ -36,6 +40,9 @@ final class EngineThreads {
   /** One for each follower. */
   private static final int SENDERS = 4;
 
+  /** A call that gets no answer fails up to this much after its deadline. */
+  private static final Duration CALL_TICK = Duration.ofMillis(100);
+
   private static final Set<String> PREPARED_GROUPS = new HashSet<>();
 
   private EngineThreads() {}
@@ -47,6 +54,24 @@ final class EngineThreads {
     }
     System.setProperty("jraft.internal.closure.threadpool.size.min", "" + CLOSURE_THREADS);
     System.setProperty("jraft.rpc.closure.threadpool.size.min", "" + CLOSURE_THREADS);
+    slowTimerOfCalls();
+  }
+
+  /**
+   * The timer for the deadlines of calls wakes 100 times a second, even if there is no call. That
+   * was most of an idle replica's wake-ups, and no option changes it.
+   */
+  private static void slowTimerOfCalls() {
+    try {
+      Field state = HashedWheelTimer.class.getDeclaredField("workerState");
+      Field tick = HashedWheelTimer.class.getDeclaredField("tickDuration");
+      AccessibleObject.setAccessible(new Field[] {state, tick}, true);
+      if (state.getInt(TimerHolder.getTimer()) == HashedWheelTimer.WORKER_STATE_INIT) {
+        tick.setLong(TimerHolder.getTimer(), CALL_TICK.toNanos());
+      }
+    } catch (ReflectiveOperationException e) {
+      throw new LinkageError("netty's timer has changed", e);
+    }
   }
 
   /** The threads stay until the process ends. */
