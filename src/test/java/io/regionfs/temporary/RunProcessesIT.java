@@ -28,13 +28,15 @@ class RunProcessesIT {
     String script =
         """
         mkdir origin; echo sample >origin/f
-        regionfs run /tmp/m --hosts 'gpu[01-03]' --memory 32M --meta-replicas 1 --persist ck=saved -- sh -ec '
+        regionfs run /tmp/m --hosts 'gpu[01-03]' --memory 32M --meta-replicas 1 --persist ck=saved \\
+          --cache in=origin -- sh -ec '
+          ssh gpu02 cat /tmp/m/in/f
           ssh gpu03 "echo weights >/tmp/m/ck/f"
           until [ "$(ls /tmp/m/.regionfs*/ | grep -c copier$)" = 2 ]; do sleep 0.1; done'
         cat saved/current/f""";
     try (SshHosts hosts = new SshHosts(3)) {
       Shell.Result result = hosts.on("gpu01", COUNTING + script).succeeded();
-      assertThat(result.out()).isEqualTo("weights\n");
+      assertThat(result.out()).isEqualTo("sample\nweights\n");
       assertThat(result.err()).doesNotContain("warning");
       assertThat(Files.readAllLines(hosts.shared.resolve("jvms")))
           .containsExactlyInAnyOrder(
