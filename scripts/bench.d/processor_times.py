@@ -8,15 +8,13 @@ import os
 from pathlib import Path
 
 REGIONFS_KINDS = {"run": "run", "agent": "agents", "mount": "nodes", "meta": "nodes"}
-OTHER_KINDS = {"python": "training", "pt_": "training", "mfs": "file_server", "slurm": "slurm", "srun": "slurm", "munge": "slurm"}
 
 
 def kind_of(process: Path) -> str:
     words = (process / "cmdline").read_bytes().decode(errors="replace").split("\0")
     if "io.regionfs.cli.Main" in words:
         return REGIONFS_KINDS.get(words[words.index("io.regionfs.cli.Main") + 1], "run")
-    name = (process / "comm").read_text()
-    return next((kind for prefix, kind in OTHER_KINDS.items() if name.startswith(prefix)), "others")
+    return "training" if "train.py" in words and "python" in Path(words[0]).name else "others"
 
 
 def main() -> None:

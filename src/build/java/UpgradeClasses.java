@@ -12,9 +12,9 @@ import org.objectweb.asm.ClassWriter;
 import org.objectweb.asm.Opcodes;
 
 /**
- * Gives the classes of Java 5 in a jar the format of Java 6, which adds stack map frames. Their code
- * stays as it is. Java caches only classes with frames in their verified and linked form, and every
- * process needs these libraries at its start (decision 47).
+ * Gives the classes of Java 5 in a jar the format of Java 6, which adds stack map frames. Their
+ * code stays as it is. Java caches only classes with frames in their verified and linked form, and
+ * every process needs these libraries at its start (decision 47).
  *
  * <p>The build runs it with the jar as both class path and argument.
  */

@@ -70,8 +70,8 @@ public final class CommandTree implements AutoCloseable {
   }
 
   /**
-   * Java would read all of /proc, which has thousands of processes on a large host. The kernel gives
-   * orphans to a process's first thread, and lists them if it has CONFIG_PROC_CHILDREN.
+   * Java would read all of /proc, which has thousands of processes on a large host. The kernel
+   * gives orphans to a process's first thread, and lists them if it has CONFIG_PROC_CHILDREN.
    */
   private Set<ProcessHandle> children() {
     Set<ProcessHandle> children = new LinkedHashSet<>(started.stream().toList());

@@ -1,9 +1,5 @@
 package io.regionfs.metaserver.raft;
 
-import io.netty.util.HashedWheelTimer;
-import java.lang.reflect.Field;
-import java.lang.reflect.AccessibleObject;
-import java.time.Duration;
 import com.alipay.remoting.TimerHolder;
 import com.alipay.sofa.jraft.closure.InternalClosure;
 import com.alipay.sofa.jraft.core.NodeImpl;
@@ -16,7 +12,11 @@ import com.alipay.sofa.jraft.util.concurrent.DefaultFixedThreadsExecutorGroupFac
 import com.alipay.sofa.jraft.util.concurrent.FixedThreadsExecutorGroup;
 import com.alipay.sofa.jraft.util.timer.RaftTimerFactory;
 import com.alipay.sofa.jraft.util.timer.Timer;
+import io.netty.util.HashedWheelTimer;
 import io.regionfs.threads.DaemonThreads;
+import java.lang.reflect.AccessibleObject;
+import java.lang.reflect.Field;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
