@@ -13,9 +13,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -171,15 +168,5 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
     }
     int signal = status[0] & 0x7f;
     return signal == 0 ? (status[0] >> 8) & 0xff : 128 + signal;
-  }
-
-  /** Returns whether it has ended in time. */
-  public boolean awaitEnd(long millis) throws InterruptedException {
-    try {
-      exitCode.get(millis, TimeUnit.MILLISECONDS);
-      return true;
-    } catch (ExecutionException | TimeoutException e) {
-      return exitCode.isDone();
-    }
   }
 }

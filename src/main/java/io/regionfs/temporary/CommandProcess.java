@@ -1,12 +1,12 @@
 package io.regionfs.temporary;
 
 import io.regionfs.posix.Inheritance;
-import io.regionfs.posix.LibC;
 import io.regionfs.posix.MountUsers;
 import io.regionfs.posix.Processes;
 import io.regionfs.posix.SpawnedProcess;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
+import io.regionfs.temporary.end.RunEnd;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -14,110 +14,49 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.Optional;
 import java.util.function.Supplier;
-import org.jline.utils.Signals;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The user's command of {@code run}. It has all that the caller has passed on, and none of its
  * processes outlives it. If {@code run} is killed, a shell notices the end of a pipe and ends the
- * processes that it was last told of.
+ * processes that it was last told of. {@link RunEnd} says when they get which signal. For one
+ * thread.
  */
 public final class CommandProcess {
-  /** For children that are about to end, such as the gzip of a process substitution. */
-  private static final Duration LINGER = Duration.ofSeconds(2);
-
-  private static final int INTERRUPTED = 128 + 2;
   private static final int ABORTED = 1;
   private static final long LOOK_MILLIS = 500;
+  private static final long END_LOOK_MILLIS = 50;
   private static final String WATCHDOG =
       "trap '' USR1 USR2; while read -r line; do [ \"$line\" != done ] || exit; last=$line; done; exec \"$@\" $last";
-
-  /** Batch systems warn with these. They are the same on all supported processors. */
-  private static final Map<String, Integer> FORWARDED = Map.of("USR1", 10, "USR2", 12);
 
   private final Reporter reporter;
   private final JobEnd jobEnd;
   private final Duration grace;
   private final Inheritance inherited;
-  private final AtomicInteger ctrlCs = new AtomicInteger();
-  private volatile @Nullable SpawnedProcess running;
-  private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
-  private volatile boolean started;
-  private volatile boolean aborted;
-  private boolean wasSignalled;
-  private boolean wasKilled;
+  private final Termination termination = new Termination();
+
+  /** The sruns whose tasks have been warned, and the processes that they need. */
+  private List<ProcessHandle> spared = List.of();
 
   /**
-   * From now on SIGUSR1 and SIGUSR2 are for the command, and do nothing while there is none.
-   *
-   * @param grace the command's time between a SIGTERM of this process and its SIGKILL
+   * @param grace as the {@link JobEnd} has it, for messages
    */
   public CommandProcess(Reporter reporter, JobEnd jobEnd, Duration grace, Inheritance inherited) {
     this.inherited = inherited;
     this.jobEnd = jobEnd;
     this.grace = grace;
     this.reporter = reporter;
-    FORWARDED.forEach((name, number) -> Signals.register(name, () -> forward(number)));
-    Signals.register("INT", this::onSigint);
-  }
-
-  /** Whether a signal to this process has ended the command. */
-  public boolean wasSignalled() {
-    return wasSignalled;
-  }
-
-  /** Whether a process of the command has outlasted its time, whatever the exit code says. */
-  public boolean wasKilled() {
-    return wasKilled;
   }
 
   /**
-   * Ends the command without its time to save, or keeps it from starting. Returns when it has
-   * ended. For any thread.
-   */
-  public void abort() {
-    aborted = true;
-    if (started) {
-      ended.join();
-    }
-  }
-
-  private void onSigint() {
-    if (Processes.isInForeground()) {
-      ctrlCs.incrementAndGet();
-    }
-    Runtime.getRuntime().exit(INTERRUPTED); // see Interruptible
-  }
-
-  private void forward(int signal) {
-    jobEnd.onWarning();
-    SpawnedProcess process = running;
-    if (process != null && !process.exitCode().isDone()) {
-      LibC.INSTANCE.kill(process.pid(), signal);
-    }
-  }
-
-  /**
-   * Runs the command. An interrupt ends it, and does not count for what follows.
+   * Runs the command until none of its processes is left.
    *
    * @param agents of the plan's hosts, one of which may have this host's mount
    * @return its exit code; 128 and the number, if a signal has ended it
+   * @throws InterruptedException if a signal has come before its start
    */
   public int run(
-      List<String> command, Map<String, String> variables, Agents agents, ClusterPlan plan)
-      throws IOException, InterruptedException {
-    started = true;
-    try {
-      return aborted ? ABORTED : runToEnd(command, variables, agents, plan);
-    } finally {
-      ended.complete(true);
-    }
-  }
-
-  private int runToEnd(
       List<String> command, Map<String, String> variables, Agents agents, ClusterPlan plan)
       throws IOException, InterruptedException {
     Process shell = watchdog();
@@ -128,90 +67,79 @@ public final class CommandProcess {
               shell.pid(), Processes.startOf(shell.pid()), jobEnd.mountTime().toMillis());
       var unused =
           agents.each("starting the command", plan.hosts(), AgentCall.OUTLAST, host -> known);
-      SpawnedProcess process =
-          tree.start(command, inherited.with(variables), Path.of(plan.mountPoint()));
-      running = process;
-      try {
-        do {
-          tell(watchdog, CommandTree.text(tree.roots()));
-        } while (!aborted && !process.awaitEnd(LOOK_MILLIS));
-        if (!aborted) {
-          reportLeftovers(tree);
-        }
-      } catch (InterruptedException e) {
-        running = null; // a signal: the command ends now
-        wasSignalled = true;
-        jobEnd.onSignalled();
-      }
-      try {
-        end(tree);
-      } catch (InterruptedException e) {
-        end(tree); // there is only one interrupt, and it asks for just this
+      Optional<SpawnedProcess> process =
+          jobEnd.start(
+              () -> tree.start(command, inherited.with(variables), Path.of(plan.mountPoint())));
+      if (process.isPresent()) {
+        follow(process.get(), tree, watchdog);
       }
       tell(watchdog, "done");
       // A process that waits for the mount may not end before the mount does.
-      return aborted ? ABORTED : process.exitCode().join();
+      return jobEnd.ask(RunEnd::isLost) ? ABORTED : process.orElseThrow().exitCode().join();
     } finally {
+      jobEnd.onCommandGone();
       dismiss(watchdog);
     }
   }
 
-  private void end(CommandTree tree) throws InterruptedException {
+  private void follow(SpawnedProcess process, CommandTree tree, OutputStream watchdog)
+      throws InterruptedException {
     Supplier<List<ProcessHandle>> all = CommandTree.withDescendants(tree::roots);
-    Termination termination = new Termination();
-    long soonest = System.nanoTime() + CommandTree.GRACE.toNanos();
-    Supplier<List<ProcessHandle>> waiting =
-        () -> {
-          termination.poll();
-          return jobEnd.isCommandOverdue() ? List.of() : all.get();
-        };
-    Supplier<List<ProcessHandle>> awaited =
-        () -> aborted && System.nanoTime() - soonest > 0 ? List.of() : waiting.get();
-    List<ProcessHandle> spared = List.of();
-    if (!jobEnd.hasBegun()) {
-      spared = CommandSteps.warn(all.get(), reporter::say);
-      awaitAfterCtrlC(awaited);
-      termination.begin(all.get(), spared);
-      CommandTree.await(awaited, grace);
-    } else if (!jobEnd.hasSignalledChildren()) {
-      spared = CommandSteps.sruns(all.get()); // Slurm has signalled their tasks
-      termination.begin(all.get(), spared);
+    while (jobEnd.ask(RunEnd::hasCommand)) {
+      boolean runs = jobEnd.ask(RunEnd::isRunning) && !process.exitCode().isDone();
+      if (runs) {
+        tell(watchdog, CommandTree.text(tree.roots()));
+      }
+      termination.poll();
+      for (RunEnd.Action action : jobEnd.onLook(runs ? RunEnd.Left.COMMAND : left(all.get()))) {
+        perform(action, tree, all);
+      }
+      if (jobEnd.ask(RunEnd::hasCommand)) {
+        jobEnd.awaitEvent(runs ? LOOK_MILLIS : END_LOOK_MILLIS);
+      }
     }
-    if (jobEnd.hasBegun()) {
-      CommandTree.await(awaited, jobEnd.mountTime());
+  }
+
+  private RunEnd.Left left(List<ProcessHandle> all) {
+    if (all.isEmpty()) {
+      return RunEnd.Left.NOTHING;
     }
-    if (all.get().isEmpty()) {
-      return;
+    return spared.isEmpty() ? RunEnd.Left.CHILDREN : RunEnd.Left.STEPS;
+  }
+
+  private void perform(RunEnd.Action action, CommandTree tree, Supplier<List<ProcessHandle>> all)
+      throws InterruptedException {
+    switch (action) {
+      case NAME_LEFTOVERS -> nameLeftovers(tree.roots());
+      case WARN_STEPS -> spared = CommandSteps.warn(all.get(), reporter::say);
+      case TELL_OF_SECOND_CTRL_C ->
+          reporter.say(
+              "waiting up to %d s for the command to end: another Ctrl-C sends SIGTERM at once"
+                  .formatted(grace.toSeconds()));
+      case TERMINATE -> termination.begin(all.get(), spared);
+      case TERMINATE_AFTER_SLURM -> {
+        if (!jobEnd.hasSignalledChildren()) {
+          spared = CommandSteps.sruns(all.get()); // Slurm has signalled their tasks
+          termination.begin(all.get(), spared);
+        }
+      }
+      case KILL_STEPS -> {
+        reporter.say(whyKilled());
+        spared.forEach(ProcessHandle::destroy);
+      }
+      case KILL -> CommandTree.kill(all);
+      case INTERRUPT, PASS, FORWARD -> {} // JobEnd does these
     }
-    wasKilled = true;
-    reporter.say(whyKilled());
-    if (!spared.isEmpty()) {
-      spared.forEach(ProcessHandle::destroy); // srun kills its tasks, and waits for them
-      CommandTree.await(waiting, CommandTree.GRACE);
-    }
-    CommandTree.kill(all);
   }
 
   private String whyKilled() {
-    if (jobEnd.hasBegun()) {
-      return "killing the command, because Slurm's KillWait is running out";
-    }
-    return aborted
-        ? "killing the command, which cannot save any more"
-        : "killing the command, which has not ended within %d s of SIGTERM: --grace gives it more time"
-            .formatted(grace.toSeconds());
-  }
-
-  /** The command has got the terminal's SIGINT too. A SIGTERM would kill it while it saves. */
-  private void awaitAfterCtrlC(Supplier<List<ProcessHandle>> processes)
-      throws InterruptedException {
-    Supplier<List<ProcessHandle>> awaited = () -> ctrlCs.get() == 1 ? processes.get() : List.of();
-    if (!CommandTree.await(awaited, LINGER).isEmpty()) {
-      reporter.say(
-          "waiting up to %d s for the command to end: another Ctrl-C sends SIGTERM at once"
-              .formatted(grace.toSeconds()));
-      CommandTree.await(awaited, grace);
-    }
+    return switch (jobEnd.ask(RunEnd::overdue)) {
+      case KILL_WAIT -> "killing the command, because Slurm's KillWait is running out";
+      case LOSS -> "killing the command, which cannot save any more";
+      case GRACE ->
+          "killing the command, which has not ended within %d s of SIGTERM: --grace gives it more time"
+              .formatted(grace.toSeconds());
+    };
   }
 
   /** An agent waits for its end. Unless it was told "done", it ends the command first. */
@@ -223,9 +151,9 @@ public final class CommandProcess {
     }
   }
 
-  private void reportLeftovers(CommandTree tree) throws InterruptedException {
+  private void nameLeftovers(List<ProcessHandle> roots) {
     List<MountUsers.User> left =
-        CommandTree.await(tree::roots, LINGER).stream()
+        roots.stream()
             .map(one -> new MountUsers.User(one.pid(), CommandTree.nameOf(one), false))
             .toList();
     if (!left.isEmpty()) {

@@ -1,130 +1,247 @@
 package io.regionfs.temporary;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Processes;
+import io.regionfs.posix.SpawnedProcess;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.Slurm;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.temporary.end.KillWait;
+import io.regionfs.temporary.end.RunEnd;
 import java.io.File;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The end of the Slurm job in which {@code run} runs. Slurm sends SIGTERM to the first process of
- * each task, at some sites also to its descendants, and SIGKILL after its KillWait. That time is
- * divided, here for the usual 30 s:
- *
- * <pre>
- *  0 s  a pass begins, and the command may save
- * 10 s  another pass, in case the command has saved and does not end
- * 20 s  the command is killed if it still runs; the last pass follows
- * 25 s  each agent removes its host's share, unless run has ended before
- * </pre>
- *
- * <p>A SIGTERM while the job goes on is a warning. Outside a job nothing happens. Thread-safe.
+ * Gives {@link RunEnd} the signals of this process, Slurm's answers and the clock. It decides
+ * nothing. No signal ends the process: the thread that makes this object does. Thread-safe.
  */
 public final class JobEnd {
   private static final int TERMINATED = 128 + 15;
-  private static final Duration LEAST_CLEANUP = Duration.ofSeconds(3);
-
   private static final long WITNESS_MILLIS = 200;
 
-  private final String job = Slurm.ownJob();
-  private final Runnable pass;
-  private volatile Duration mountTime = Duration.ZERO;
-  private final AtomicReference<@Nullable Instant> signalled = new AtomicReference<>();
-  private volatile boolean warned;
-  private volatile boolean begun;
-  private volatile long begunNanos;
+  /** Batch systems warn with these. They are the same on all supported processors. */
+  private static final Map<String, Integer> WARNINGS = Map.of("USR1", 10, "USR2", 12);
 
-  /** A child that ends only of SIGTERM, or with this process. */
-  private volatile @Nullable Process witness;
+  private final String job = Slurm.ownJob();
+  private final Thread owner = Thread.currentThread();
+  private final Runnable pass;
+  private final KillWait killWait;
+
+  /** A child that ends only of SIGTERM, or with this process. Null outside a job. */
+  private final @Nullable Process witness;
+
+  @GuardedBy("this")
+  private final RunEnd state;
+
+  /** Null before its start, and when its processes are gone. */
+  @GuardedBy("this")
+  private @Nullable SpawnedProcess command;
+
+  @GuardedBy("this")
+  private @Nullable Instant signalled;
+
+  /** Whether an event has come that {@link #awaitEvent} has not yet reported. */
+  @GuardedBy("this")
+  private boolean hasNews;
+
+  private JobEnd(Duration grace, Runnable pass) throws IOException, InterruptedException {
+    this.pass = pass;
+    killWait = job.isEmpty() ? KillWait.NONE : new KillWait(Slurm.killWait());
+    state = new RunEnd(grace, killWait);
+    witness =
+        job.isEmpty()
+            ? null
+            : new ProcessBuilder("/bin/sh", "-c", "trap '' HUP INT QUIT USR1 USR2; read -r _")
+                .directory(new File("/"))
+                .start();
+  }
 
   /**
+   * Takes over the signals of this process.
+   *
    * @param pass begins to persist, and returns at once
    */
-  public JobEnd(Runnable pass) {
-    this.pass = pass;
+  public static JobEnd watch(Duration grace, Runnable pass)
+      throws IOException, InterruptedException {
+    // While Slurm is asked for its KillWait, a warning must not end the process.
+    CompletableFuture<JobEnd> made = new CompletableFuture<>();
+    WARNINGS.forEach((name, number) -> Signals.register(name, () -> made.join().onWarning(number)));
+    Signals.register("INT", () -> made.join().onStop(Processes.isInForeground()));
+    Signals.register("HUP", () -> made.join().onStop(false));
+    Signals.register("TERM", () -> made.join().onSigterm());
+    made.complete(new JobEnd(grace, pass));
+    return made.join();
   }
 
-  /** Takes over SIGTERM, which then also has its usual effect. */
-  public void watch() throws IOException, InterruptedException {
-    if (!job.isEmpty()) {
-      mountTime = mountTime(Slurm.killWait());
-      witness =
-          new ProcessBuilder("/bin/sh", "-c", "trap '' HUP INT QUIT USR1 USR2; read -r _")
-              .directory(new File("/"))
-              .start();
-      Signals.register(
-          "TERM",
-          () -> {
-            onSignalled();
-            onSigterm(System.nanoTime());
-            Runtime.getRuntime().exit(TERMINATED); // see Interruptible
-          });
+  private synchronized void onStop(boolean isCtrlC) {
+    noteSignal();
+    perform(state.onStop(isCtrlC, System.nanoTime()));
+  }
+
+  private void onSigterm() {
+    if (job.isEmpty()) {
+      onStop(false);
+      return;
+    }
+    long nanos = System.nanoTime();
+    boolean ends;
+    synchronized (this) {
+      noteSignal();
+      state.onSigterm();
+      ends = state.isJobEnding();
+    }
+    try {
+      ends = ends || Slurm.ends(job);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // as without an answer
+    } finally {
+      synchronized (this) {
+        perform(state.onSlurmAnswer(ends, nanos, System.nanoTime()));
+      }
     }
   }
 
-  /** How long the mounts may stay after the SIGTERM. */
-  Duration mountTime() {
-    return mountTime;
+  @GuardedBy("this")
+  private void noteSignal() {
+    signalled = signalled == null ? Instant.now() : signalled;
   }
 
-  private static Duration mountTime(Duration killWait) {
-    long cleanupMillis = Math.max(LEAST_CLEANUP.toMillis(), killWait.toMillis() / 6);
-    return Duration.ofMillis(Math.max(0, killWait.toMillis() - cleanupMillis));
+  private synchronized void onWarning(int signal) {
+    List<RunEnd.Action> actions = state.onWarning();
+    perform(actions);
+    if (actions.contains(RunEnd.Action.FORWARD)
+        && command != null
+        && !command.exitCode().isDone()) {
+      LibC.INSTANCE.kill(command.pid(), signal);
+    }
   }
 
-  private Duration commandTime() {
-    return mountTime.multipliedBy(4).dividedBy(5);
+  /** Does the actions that need no look at the command, and wakes those who wait. */
+  @GuardedBy("this")
+  private void perform(List<RunEnd.Action> actions) {
+    if (actions.contains(RunEnd.Action.INTERRUPT)) {
+      owner.interrupt();
+    }
+    if (actions.contains(RunEnd.Action.PASS)) {
+      pass.run();
+    }
+    wake();
   }
 
-  private synchronized void onSigterm(long nanos) {
-    warned = true;
+  private synchronized void wake() {
+    hasNews = true;
+    notifyAll();
+  }
+
+  /** Ends the command without its time to save, or keeps it from starting. Waits for its end. */
+  public synchronized void onLoss() {
+    state.onLoss();
+    wake();
     try {
-      if (!begun && Slurm.ends(job)) {
-        begunNanos = nanos;
-        begun = true;
-        DaemonThreads.start(this::passTwice, "job-end");
+      while (command != null) {
+        wait();
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the process ends anyway
+      Thread.currentThread().interrupt();
     }
   }
 
-  private void passTwice() {
-    try {
-      pass.run();
-      TimeUnit.MILLISECONDS.sleep(commandTime().toMillis() / 2);
-      pass.run();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // the process ends anyway
-    }
+  /** Starts a command. */
+  interface Start {
+    SpawnedProcess run() throws IOException;
   }
 
-  void onSignalled() {
-    signalled.compareAndSet(null, Instant.now());
+  /**
+   * Empty if the filesystem is lost.
+   *
+   * @throws InterruptedException if a signal has come
+   */
+  synchronized Optional<SpawnedProcess> start(Start start)
+      throws IOException, InterruptedException {
+    awaitSlurm(); // a SIGTERM that has just come must count
+    if (state.onReady(System.nanoTime())) {
+      command = start.run();
+      var unused = command.exitCode().thenRun(this::wake);
+      return Optional.of(command);
+    }
+    if (!state.isLost()) {
+      throw new InterruptedException();
+    }
+    return Optional.empty();
+  }
+
+  /** Returns what the caller has to do with the command's processes. */
+  synchronized List<RunEnd.Action> onLook(RunEnd.Left left) {
+    List<RunEnd.Action> actions = state.onLook(left, System.nanoTime());
+    if (!actions.isEmpty()) {
+      perform(actions);
+    }
+    return actions;
+  }
+
+  /** The caller has stopped following the command, also if that has failed. */
+  synchronized void onCommandGone() {
+    command = null;
+    if (state.hasCommand()) {
+      state.onFinishing(true, System.nanoTime());
+    }
+    wake();
+  }
+
+  /** Returns after an event, the command's exit, or this time. */
+  synchronized void awaitEvent(long millis) throws InterruptedException {
+    long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
+    while (!hasNews && end - System.nanoTime() > 0) {
+      TimeUnit.NANOSECONDS.timedWait(this, end - System.nanoTime());
+    }
+    hasNews = false;
+  }
+
+  /**
+   * For the thread of {@code run}, before each piece of work that follows the command.
+   *
+   * @param interruptible false if nobody could repeat the work
+   */
+  public synchronized void onFinishing(boolean interruptible) {
+    state.onFinishing(interruptible, System.nanoTime());
+    boolean unused = Thread.interrupted(); // it was meant for the work before
+    wake();
+  }
+
+  /** Reads the state. */
+  public synchronized <T> T ask(Function<RunEnd, T> question) {
+    return question.apply(state);
+  }
+
+  public synchronized boolean isJobEnding() throws InterruptedException {
+    awaitSlurm();
+    return state.isJobEnding();
+  }
+
+  /** Waits for Slurm's answer if a SIGTERM has just come. That question has a deadline. */
+  private synchronized void awaitSlurm() throws InterruptedException {
+    while (state.awaitsSlurm()) {
+      wait();
+    }
   }
 
   /** When the first signal came that ends the command, also outside a job. */
-  public Optional<Instant> signalled() {
-    return Optional.ofNullable(signalled.get());
+  public synchronized Optional<Instant> signalled() {
+    return Optional.ofNullable(signalled);
   }
 
-  /** For SIGUSR1 and SIGUSR2. */
-  void onWarning() {
-    warned = true;
-    pass.run();
-  }
-
-  /** Waits for Slurm's answer if a SIGTERM has just come. */
-  public synchronized boolean hasBegun() {
-    return begun;
+  Duration mountTime() {
+    return killWait.mountTime();
   }
 
   /**
@@ -132,27 +249,21 @@ public final class JobEnd {
    * and not with proctrack/cgroup. A second one could kill a command that is saving.
    */
   boolean hasSignalledChildren() throws InterruptedException {
-    Process child = witness;
-    return child != null
-        && child.waitFor(WITNESS_MILLIS, TimeUnit.MILLISECONDS)
-        && child.exitValue() == TERMINATED;
-  }
-
-  /** Whether the rest of the time is needed for the last pass. */
-  boolean isCommandOverdue() {
-    return begun && System.nanoTime() - begunNanos > commandTime().toNanos();
+    return witness != null
+        && witness.waitFor(WITNESS_MILLIS, TimeUnit.MILLISECONDS)
+        && witness.exitValue() == TERMINATED;
   }
 
   /** Slurm sends the SIGTERM of a preemption's grace time only to the steps, as the agents are. */
   public boolean wasWarned(Agents agents, List<String> hosts) {
     try {
-      return warned
+      return ask(RunEnd::wasWarned)
           || agents
               .each("asking for warnings", hosts, AgentCall.WARNED, host -> Agents.NOTHING)
               .replies()
               .containsValue(new AgentCall.Warned(true));
     } catch (InterruptedException e) {
-      return warned;
+      return ask(RunEnd::wasWarned);
     }
   }
 }

@@ -8,8 +8,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Turns SIGINT, SIGTERM and SIGHUP into an interrupt of the command's thread. The process ends when
- * the command has cleaned up, with the command's exit code.
+ * Turns SIGINT, SIGTERM and SIGHUP into an interrupt of the thread of {@code up} or {@code down}.
+ * The process ends when the command has cleaned up, with the command's exit code.
  */
 final class Interruptible {
   private static final int FAILED = 1;

@@ -4,22 +4,19 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.posix.Processes;
 import io.regionfs.temporary.Agents;
+import io.regionfs.temporary.JobEnd;
 import io.regionfs.temporary.ServiceWatch;
 import io.regionfs.temporary.StageOut;
 import io.regionfs.temporary.Staging;
 import io.regionfs.temporary.Startup;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
-import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
 
 /**
  * What {@code run} does with the files when its command has ended: the last pass and the stage-out.
@@ -34,31 +31,21 @@ record LastSave(
     UnsavedFiles unsaved,
     RunSummary summary,
     boolean deletes) {
-  private static final long SIGNAL_MILLIS = 500;
-
-  /**
-   * Returns whether all is saved.
-   *
-   * @param jobEnds whether Slurm is ending the job
-   */
-  boolean run(boolean jobEnds) {
-    if (jobEnds) {
-      return despiteSignals(this::saveAtJobEnd);
+  /** Returns whether all is saved. */
+  boolean run(JobEnd jobEnd) throws InterruptedException {
+    boolean isInJob = !cluster.plan().job().isEmpty();
+    if (jobEnd.isJobEnding() && isInJob) {
+      jobEnd.onFinishing(false);
+      return saveAtJobEnd();
     }
     if (stageOut().isEmpty() && persisted.isEmpty()) {
+      jobEnd.onFinishing(true);
       reportUsers();
       return true;
     }
     // In a batch job, a signal warns that time is short. Nobody could repeat the stage-out then.
-    if (cluster.plan().job().isEmpty() || Processes.isInputTerminal()) {
-      absorbSignal();
-      return saveAndEnd();
-    }
-    return despiteSignals(this::saveAndEnd);
-  }
-
-  static boolean despiteSignals(Supplier<Boolean> work) {
-    return CompletableFuture.supplyAsync(work, task -> DaemonThreads.start(task, "finish")).join();
+    jobEnd.onFinishing(!isInJob || Processes.isInputTerminal());
+    return saveAndEnd();
   }
 
   private Optional<Path> stageOut() {
@@ -87,16 +74,7 @@ record LastSave(
     try {
       agents.reportUsers(cluster.plan().hosts());
     } catch (InterruptedException e) {
-      return; // the signal that has ended the command, whose exit code counts
-    }
-  }
-
-  /** Ctrl-C may end the command before its interrupt arrives here. It is not for the stage-out. */
-  private static void absorbSignal() {
-    try {
-      TimeUnit.MILLISECONDS.sleep(SIGNAL_MILLIS);
-    } catch (InterruptedException e) {
-      return; // that was it
+      return; // the command's exit code counts
     }
   }
 

@@ -23,6 +23,7 @@ import io.regionfs.temporary.agent.Agent;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.agent.Slurm;
+import io.regionfs.temporary.end.RunEnd;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -184,33 +185,33 @@ public final class RunCommand implements Callable<Integer> {
       reporter.say(missing.get().reason());
       return missing.get().exitCode();
     }
-    JobEnd jobEnd = new JobEnd(persisted::hurry);
-    CommandProcess process = new CommandProcess(reporter, jobEnd, graceTime, inherited);
     boolean mountsHere =
         !persisted.isEmpty()
             || !caches.isEmpty()
             || (!noLocalMount && !words.get(0).matches("(.*/)?(ssh|srun)"));
-    return Interruptible.run(
-        reporter,
-        () -> {
-          jobEnd.watch();
-          try (Agents agents = startup.agents(reporter);
-              persisted;
-              caches) {
-            persisted.openTargets();
-            agents.forward(persisted.variables());
-            Survey survey = startup.survey(agents);
-            if (startup.running(survey).isPresent()) {
-              throw new CommandException(
-                  hosts.request().mountPoint()
-                      + " is up already: choose another directory, or end it with 'regionfs down'");
-            }
-            Startup.Cluster cluster = startup.start(agents, survey, mountsHere);
-            agents.reporter().say(cluster.text());
-            caches.beginImports(buckets, command);
-            return run(process, jobEnd, cluster, agents, persisted, caches);
-          }
-        });
+    try {
+      JobEnd jobEnd = JobEnd.watch(graceTime, persisted::hurry);
+      CommandProcess process = new CommandProcess(reporter, jobEnd, graceTime, inherited);
+      try (Agents agents = startup.agents(reporter);
+          persisted;
+          caches) {
+        persisted.openTargets();
+        agents.forward(persisted.variables());
+        Survey survey = startup.survey(agents);
+        if (startup.running(survey).isPresent()) {
+          throw new CommandException(
+              hosts.request().mountPoint()
+                  + " is up already: choose another directory, or end it with 'regionfs down'");
+        }
+        Startup.Cluster cluster = startup.start(agents, survey, mountsHere);
+        agents.reporter().say(cluster.text());
+        caches.beginImports(buckets, command);
+        return run(process, jobEnd, cluster, agents, persisted, caches);
+      }
+    } catch (InterruptedException e) {
+      reporter.say("interrupted");
+      return ExitCodes.FAILED;
+    }
   }
 
   private Duration graceTime() {
@@ -233,7 +234,7 @@ public final class RunCommand implements Callable<Integer> {
     Consumer<String> onLoss =
         reason -> {
           say(reason + ", so the filesystem cannot come back: ending the command");
-          process.abort();
+          jobEnd.onLoss();
         };
     ServiceWatch service = agents.watchService(cluster.plan(), onLoss);
     try (service) {
@@ -246,8 +247,9 @@ public final class RunCommand implements Callable<Integer> {
         throw e;
       }
     }
+    jobEnd.onFinishing(false);
     persisted.close();
-    var unused = LastSave.despiteSignals(() -> giveUp(cluster.plan(), agents, persisted));
+    var unused = giveUp(cluster.plan(), agents, persisted);
     return ExitCodes.FAILED;
   }
 
@@ -279,13 +281,14 @@ public final class RunCommand implements Callable<Integer> {
     }
     summary.onCommandEnded();
     persisted.onCommandEnded(
-        process.wasKilled() ? PersistedDirectories.KILLED : exitCode,
+        jobEnd.ask(RunEnd::wasKilled) ? PersistedDirectories.KILLED : exitCode,
         jobEnd.signalled(),
-        () -> process.wasSignalled() || jobEnd.wasWarned(agents, cluster.hosts()));
+        () -> jobEnd.ask(RunEnd::wasStopped) || jobEnd.wasWarned(agents, cluster.hosts()));
     boolean requeues = requeue && jobEnd.wasWarned(agents, cluster.hosts());
     boolean succeeded =
         new LastSave(cluster, agents, service, persisted, unsaved, summary, stageOutDelete)
-            .run(jobEnd.hasBegun() && !plan.job().isEmpty());
+            .run(jobEnd);
+    jobEnd.onFinishing(true);
     service.close();
     if (!succeeded && service.isLost()) {
       return LOST;
@@ -294,8 +297,8 @@ public final class RunCommand implements Callable<Integer> {
     // A job that cannot persist would repeat the same work for ever.
     if (requeues && persisted.remedies().isEmpty()) {
       agents.close();
-      succeeded &=
-          LastSave.despiteSignals(() -> requeueJob("the command has ended after a warning"));
+      jobEnd.onFinishing(false);
+      succeeded &= requeueJob("the command has ended after a warning");
     }
     return exitCode == 0 && !succeeded ? ExitCodes.FAILED : exitCode;
   }

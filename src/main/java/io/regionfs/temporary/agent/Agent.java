@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.posix.Processes;
+import io.regionfs.temporary.end.ShareEnd;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -15,7 +16,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jline.utils.Signals;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Answers the calls on its stdin until that ends. Each call has a thread, so the end is noticed
- * even while a call hangs in a mount. {@link HostShare} decides what happens then.
+ * even while a call hangs in a mount. {@link ShareEnd} decides what happens then.
  */
 public final class Agent {
   /**
@@ -42,6 +42,7 @@ public final class Agent {
 
   private static final AgentCall.Empty DONE = new AgentCall.Empty();
   private static final long TICK_MILLIS = 500;
+  private static final long JOB_END_MILLIS = 50;
 
   /** In this time an sshd that has closed stdin closes stdout too. */
   private static final long CLOSING_MILLIS = 100;
@@ -80,8 +81,7 @@ public final class Agent {
   private final PortProbe ports = new PortProbe();
   private final TreeCopy copier = new TreeCopy(progress);
   private volatile @Nullable HostShare share;
-  private volatile boolean warned;
-  private final CountDownLatch dismissed = new CountDownLatch(1);
+  private final ShareEnd shareEnd = new ShareEnd();
   private volatile AgentCall.@Nullable Watchdog watchdog;
 
   public Agent(Path workDirectory, Commands commands) {
@@ -94,7 +94,7 @@ public final class Agent {
           if (!self.job().isEmpty()) {
             Signals.register("TERM", () -> endWithJob(self.job()));
           }
-          share = new HostShare(work, self, commands);
+          share = new HostShare(work, self, commands, shareEnd);
           if (!self.job().isEmpty()) {
             share().removeEndedJobs(commands);
           }
@@ -119,7 +119,7 @@ public final class Agent {
     perform(AgentCall.FORGET, hosts -> share().forget(hosts.names()));
     answer(AgentCall.ALIVE, hosts -> new AgentCall.Names(share().alive(hosts.names())));
     perform(AgentCall.TAKE_NO_FILES, none -> share().takeNoFiles());
-    StepWarnings steps = new StepWarnings(() -> warned = true);
+    StepWarnings steps = new StepWarnings(shareEnd::onWarning);
     perform(
         AgentCall.KEEP,
         plan -> {
@@ -130,11 +130,12 @@ public final class Agent {
         AgentCall.OUTLAST,
         process -> {
           watchdog = process;
+          shareEnd.onCommandStarts(Duration.ofMillis(process.mountMillis()));
           if (!Slurm.ownJob().isEmpty()) {
             steps.listen();
           }
         });
-    answer(AgentCall.WARNED, none -> new AgentCall.Warned(warned));
+    answer(AgentCall.WARNED, none -> new AgentCall.Warned(shareEnd.wasWarned()));
     answer(AgentCall.COUNT, none -> mount().count());
     perform(AgentCall.REMOVE, none -> share().removeAndAwaitGuards());
     answerReplicaCalls();
@@ -235,7 +236,7 @@ public final class Agent {
     ticker.interrupt();
     ticker.join(TICK_MILLIS);
     awaitWatchdog();
-    dismissed.countDown();
+    shareEnd.onDismissed();
     send(new AgentCall.Message(null, null, null, null, null, end(false)));
     if (share != null) {
       share().guard();
@@ -306,12 +307,12 @@ public final class Agent {
    */
   private void endWithJob(String job) {
     long signalled = System.nanoTime();
-    warned = true;
+    shareEnd.onWarning();
     try {
       if (Slurm.ends(job)) {
-        AgentCall.Watchdog run = watchdog;
-        long end = signalled + TimeUnit.MILLISECONDS.toNanos(run == null ? 0 : run.mountMillis());
-        boolean unused = dismissed.await(end - System.nanoTime(), TimeUnit.NANOSECONDS);
+        while (shareEnd.isNeeded(Duration.ofNanos(System.nanoTime() - signalled))) {
+          TimeUnit.MILLISECONDS.sleep(JOB_END_MILLIS);
+        }
         endBySignal();
       }
     } catch (InterruptedException e) {

@@ -6,6 +6,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.auth.SecretFile;
 import io.regionfs.posix.MountTable;
 import io.regionfs.posix.Processes;
+import io.regionfs.temporary.end.ShareEnd;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -19,18 +20,8 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A host's share in a cluster of {@code up}, while an agent has it. It decides what happens when
- * the agent ends:
- *
- * <table>
- *   <caption>The first row that applies decides</caption>
- *   <tr><td>the agent has started no process<td>all stays
- *   <tr><td>the agent is a step of a job that ends<td>all is removed
- *   <tr><td>the host is new and was not kept<td>all is removed; in a running cluster after a drain
- *   <tr><td>the agent is a step of a job<td>it stays as a guard, because Slurm ends a step's
- *       processes with it
- *   <tr><td>otherwise<td>all stays
- * </table>
+ * A host's share in a cluster of {@code up}, while an agent has it. {@link ShareEnd} says what
+ * becomes of it when the agent ends.
  */
 final class HostShare {
   private static final Duration LOCK_WAIT = Duration.ofSeconds(10);
@@ -42,15 +33,7 @@ final class HostShare {
   private final AgentCall.Open self;
   private final HostProcesses processes;
   private final WorkLock lock;
-
-  @GuardedBy("this")
-  private boolean rollsBack;
-
-  @GuardedBy("this")
-  private boolean ends;
-
-  @GuardedBy("this")
-  private boolean frozen;
+  private final ShareEnd state;
 
   @GuardedBy("this")
   private boolean wasGuard;
@@ -58,7 +41,8 @@ final class HostShare {
   /** Whether processes are being started. */
   private volatile boolean starts;
 
-  HostShare(WorkDirectory work, AgentCall.Open self, Agent.Commands commands) {
+  HostShare(WorkDirectory work, AgentCall.Open self, Agent.Commands commands, ShareEnd state) {
+    this.state = state;
     this.work = work;
     this.self = self;
     this.processes = new HostProcesses(work, self, commands);
@@ -120,7 +104,7 @@ final class HostShare {
     synchronized (this) {
       checkNotEnding();
       if (!work.hasPlan()) {
-        rollsBack = true;
+        state.onJoined();
         Files.deleteIfExists(work.secret());
         Files.createFile(
             work.secret(),
@@ -184,7 +168,7 @@ final class HostShare {
 
   @GuardedBy("this")
   private void checkNotEnding() {
-    if (ends) {
+    if (state.hasEnded()) {
       throw new CommandException("its agent has got a signal, and is ending");
     }
   }
@@ -200,7 +184,7 @@ final class HostShare {
   /** Has the mount refuse changes until {@link #end}. */
   synchronized void freeze() {
     checkNotEnding();
-    frozen = true;
+    state.onFrozen(true);
     processes.freeze(true);
   }
 
@@ -212,7 +196,7 @@ final class HostShare {
   synchronized void keep(ClusterPlan plan) throws IOException {
     checkNotEnding();
     store(self.job().isEmpty() ? plan.withoutJob() : plan);
-    rollsBack = false;
+    state.onSettled();
   }
 
   private void store(ClusterPlan plan) throws IOException {
@@ -234,7 +218,7 @@ final class HostShare {
       processes.remove(plan.get());
       work.clear();
     }
-    rollsBack = false;
+    state.onSettled();
   }
 
   /** The other agents that stay for this cluster. */
@@ -254,28 +238,36 @@ final class HostShare {
     return living;
   }
 
-  /** Does what the table says. A guard calls it again when it gets a signal. */
+  /** A guard calls it again when it gets a signal. */
   synchronized void end(boolean bySignal) throws IOException, InterruptedException {
-    boolean first = !ends;
-    ends = true;
-    boolean jobEnds = bySignal && isGuard();
     try {
-      if (rollsBack && !jobEnds) {
-        drainIfJoined();
-      }
-      if (rollsBack || jobEnds) {
-        abortStart();
-        remove();
-      }
-      if ((jobEnds || (first && lock.tryLock())) && !work.hasPlan()) {
-        deleteDirectories();
-      }
-      if (frozen && processes.nodeRuns()) {
-        frozen = false;
-        processes.freeze(false);
+      for (ShareEnd.Step step : state.onEnd(bySignal, bySignal && isGuard())) {
+        perform(step);
       }
     } finally {
       lock.close();
+    }
+  }
+
+  @GuardedBy("this")
+  private void perform(ShareEnd.Step step) throws IOException, InterruptedException {
+    switch (step) {
+      case DRAIN -> drainIfJoined();
+      case REMOVE -> {
+        abortStart();
+        remove();
+      }
+      case DELETE_DIRECTORY, DELETE_UNLOCKED_DIRECTORY -> {
+        if ((step == ShareEnd.Step.DELETE_DIRECTORY || lock.tryLock()) && !work.hasPlan()) {
+          deleteDirectories();
+        }
+      }
+      case THAW -> {
+        if (processes.nodeRuns()) {
+          state.onFrozen(false);
+          processes.freeze(false);
+        }
+      }
     }
   }
 
@@ -316,7 +308,8 @@ final class HostShare {
           new HostShare(
                   other,
                   new AgentCall.Open(host(), plan.get().mountPoint(), self.job(), false),
-                  commands)
+                  commands,
+                  new ShareEnd())
               .removeIfEnded(plan.get());
         }
       } catch (IOException | CommandException e) {
@@ -360,7 +353,7 @@ final class HostShare {
     }
     HostProcesses.await(() -> !starts, LOCK_WAIT);
     if (!starts && processes.nodeRuns() && !drain()) {
-      rollsBack = false;
+      state.onSettled();
       throw new CommandException(
           "it stays in the cluster, because files may be on it already: run 'up' with it again");
     }
@@ -369,7 +362,7 @@ final class HostShare {
   /** Whether {@link #end} would remove a mount while the cluster of {@code run} may go on. */
   synchronized boolean wouldLeaveRun() throws IOException {
     return self.overSsh()
-        && rollsBack
+        && state.isNew()
         && !starts
         && work.plan().map(ClusterPlan::provisional).orElse(false)
         && processes.nodeRuns();
