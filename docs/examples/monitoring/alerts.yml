@@ -86,6 +86,15 @@ groups:
           summary: "{{ $labels.instance }} was cut off from the metadata service for longer than its lease"
           description: "Look for pauses of the host or its network at that time. Locks that its programs held were lost."
 
+      - alert: RegionFSPersistFailing
+        expr: max by (directory) (regionfs_persist_failing) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the changes of {{ $labels.directory }} do not reach its target"
+          description: "'regionfs status' says why. Fix it before the cluster ends."
+
       - alert: RegionFSTrouble
         expr: max(regionfs_trouble) == 1
         for: 5m

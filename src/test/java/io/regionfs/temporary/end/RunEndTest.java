@@ -216,7 +216,7 @@ class RunEndTest {
         perform(actions);
       }
       if (random.nextInt(25) == 0) {
-        happen(Event.values()[random.nextInt(Event.values().length)]);
+        happen(List.of(Event.values()).get(random.nextInt(Event.values().length)));
       }
     }
 
