@@ -26,8 +26,8 @@ public final class LockedMemory {
 
   private static final long MIB = 1 << 20;
 
-  /** The first tables of a node, and its connections to the metadata service. */
-  private static final long BASE_BYTES = 4 * MIB;
+  /** The first 4 MiB of slots, and the connections to the metadata service. */
+  private static final long BASE_BYTES = 7 * MIB;
 
   /**
    * A connection for calls takes 1 MiB. Files and caches each have one to a host and one from it,
