@@ -293,7 +293,9 @@ public final class RunCommand implements Callable<Integer> {
     if (!succeeded && service.isLost()) {
       return LOST;
     }
-    summary.print(agents.reporter(), persisted.states());
+    if (succeeded) { // or else the remedy stays the last line
+      summary.print(agents.reporter(), persisted.states());
+    }
     // A job that cannot persist would repeat the same work for ever.
     if (requeues && persisted.remedies().isEmpty()) {
       agents.close();
