@@ -8,6 +8,7 @@ import io.regionfs.daemon.MetaDaemon;
 import io.regionfs.daemon.ServingProcess;
 import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.posix.SearchPaths;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
@@ -28,8 +29,9 @@ import picocli.CommandLine.Model.CommandSpec;
  * So the replica outlives its node, and the node's successors know nothing of it.
  */
 final class NodeWithReplica implements ServingProcess {
-  private static final List<String> STANDBY =
-      List.of("setsid", "/bin/sh", "-c", "read -r _; exec \"$@\" </dev/null", "regionfs-standby");
+  /** Without its log, which a cleaner may have taken, the replica would found a new cluster. */
+  private static final String STANDBY =
+      "read -r _; [ -d \"$1\" ] && shift && exec \"$@\" </dev/null";
 
   private final ServingProcess node;
   private final MetaDaemon replica;
@@ -55,7 +57,9 @@ final class NodeWithReplica implements ServingProcess {
       throws IOException, InterruptedException {
     MetaOptions options = MetaCommand.parse(arguments);
     Path state = Directories.makePrivate(options.stateDirectory());
-    List<String> program = new ArrayList<>(STANDBY);
+    List<String> program =
+        new ArrayList<>(List.of("setsid", "/bin/sh", "-c", STANDBY, "regionfs-standby"));
+    program.add(state.resolve(ReplicaIdentity.LOG).toString());
     program.addAll(ThisProgram.words());
     ProcessBuilder builder = BackgroundProcess.builder(program, arguments, state);
     SearchPaths.keepOutOf(mountPoint, builder.environment());
