@@ -28,7 +28,6 @@ import org.jspecify.annotations.Nullable;
  * removes what programs have made in a writable cache.
  */
 final class CacheCommands {
-  static final ByteString CACHE = ByteString.copyFromUtf8(Metadata.CACHE);
   private static final ByteString ORIGIN = CachedInodes.ORIGIN;
   private static final ByteString SLASH = ByteString.copyFromUtf8("/");
   private static final int READ_AND_EXECUTE = 0555;
@@ -46,11 +45,6 @@ final class CacheCommands {
   CacheCommands(Inodes inodes, Nodes nodes) {
     this.inodes = inodes;
     this.nodes = nodes;
-  }
-
-  /** Whether the inode belongs to a cache. */
-  static boolean isCached(@Nullable Inode inode) {
-    return inode != null && inode.xattrs != null && inode.xattrs.get(ORIGIN) != null;
   }
 
   /** EROFS if the command would change a cache. Its top directory can be renamed. */
@@ -100,7 +94,8 @@ final class CacheCommands {
 
   private void setRecord(Directory top, CacheRecord record, Stamp now) {
     Xattrs place = xattrs(CachedInodes.placeOf(top));
-    inodes.setXattrs(top, place.with(CACHE, record.toByteString(), 0, Xattrs.MAX_TOTAL_BYTES));
+    inodes.setXattrs(
+        top, place.with(CachedInodes.CACHE, record.toByteString(), 0, Xattrs.MAX_TOTAL_BYTES));
     top.changed(now); // so hosts look for replicas of files that are gone
   }
 
@@ -136,7 +131,7 @@ final class CacheCommands {
           Errno.EOPNOTSUPP,
           "host " + old.identity().getName() + " does not know caches: upgrade RegionFS on it");
     }
-    if (isCached(directory)) {
+    if (CachedInodes.isCached(directory)) {
       throw new RefusedException(Errno.EEXIST, "it is a cache already, or a part of one");
     }
     if (directory.parent == directory.id) {

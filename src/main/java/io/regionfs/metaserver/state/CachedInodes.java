@@ -18,16 +18,22 @@ import org.jspecify.annotations.Nullable;
  * writable cache also have ordinary inodes, which lack these attributes. Changes nothing.
  */
 final class CachedInodes {
+  static final ByteString CACHE = ByteString.copyFromUtf8(Metadata.CACHE);
   static final ByteString ORIGIN = ByteString.copyFromUtf8(Metadata.ORIGIN);
 
   private CachedInodes() {}
+
+  /** Whether the inode belongs to a cache. */
+  static boolean isCached(@Nullable Inode inode) {
+    return inode != null && inode.xattrs != null && inode.xattrs.get(ORIGIN) != null;
+  }
 
   /** Whether the inode shows something below an origin. A cache's top directory does not. */
   static boolean isImported(@Nullable Inode inode) {
     return inode != null
         && inode.xattrs != null
         && inode.xattrs.get(ORIGIN) != null
-        && inode.xattrs.get(CacheCommands.CACHE) == null;
+        && inode.xattrs.get(CACHE) == null;
   }
 
   /** Whether the directory has no imported inode. It may have others. */
@@ -39,9 +45,7 @@ final class CachedInodes {
 
   /** EACCES if the origin refuses to list the directory. Then no name is known to be absent. */
   static void checkNamesAreKnown(Directory directory) {
-    if (directory.mode() == 0
-        && CacheCommands.isCached(directory)
-        && placeOf(directory).getClosed()) {
+    if (directory.mode() == 0 && isCached(directory) && placeOf(directory).getClosed()) {
       throw new RefusedException(Errno.EACCES, "the origin does not list this directory");
     }
   }
@@ -55,7 +59,7 @@ final class CachedInodes {
     for (long id : command.inodes()) {
       Inode inode = inodes.find(id);
       if (inode != null
-          && CacheCommands.isCached(inode)
+          && isCached(inode)
           && (id == command.subject() || !isInWritableCache(inodes, inode))) {
         return true;
       }
@@ -88,7 +92,7 @@ final class CachedInodes {
   }
 
   static CacheRecord recordOf(Inodes inodes, long top) {
-    return parse(inodes.get(top), CacheCommands.CACHE, CacheRecord.parser());
+    return parse(inodes.get(top), CACHE, CacheRecord.parser());
   }
 
   private static <T> T parse(Inode inode, ByteString name, Parser<T> parser) {

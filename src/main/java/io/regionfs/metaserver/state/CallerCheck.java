@@ -1,6 +1,5 @@
 package io.regionfs.metaserver.state;
 
-import com.google.protobuf.ByteString;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Messages;
@@ -52,22 +51,7 @@ final class CallerCheck implements PermissionRules.Inodes {
     if (inode == null) {
       throw new FsException(Errno.ENOENT, "no inode " + id);
     }
-    return protectedInode(inode);
-  }
-
-  static ProtectedInode protectedInode(Inode inode) {
-    return new ProtectedInode(
-        new InodeId(inode.id),
-        Messages.type(inode.type()),
-        inode.mode(),
-        inode.uid,
-        inode.gid,
-        () -> acl(inode));
-  }
-
-  private static byte[] acl(Inode inode) {
-    ByteString acl = inode.xattrs == null ? null : inode.xattrs.get(Acl.ACCESS);
-    return acl == null ? new byte[0] : acl.toByteArray();
+    return inode.protection();
   }
 
   @Override

@@ -212,7 +212,7 @@ final class DelegatedCommands {
         && (locker == 0 || locker == node)
         && inode.links > 0
         && !inodes.delegations().isDelegated(inode.id)
-        && !CacheCommands.isCached(inode)
+        && !CachedInodes.isCached(inode)
         && PlacementXattrs.stripe(inode).isEmpty()
         && !inode.layout().hasSeveralParts()
         && inodes.exports().find(inode.id) == null;

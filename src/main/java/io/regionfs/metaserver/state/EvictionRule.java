@@ -36,7 +36,7 @@ record EvictionRule(
     private boolean may(Directory directory, int access) {
       return uid == 0
           || uid == directory.uid
-          || CallerCheck.protectedInode(directory).permits(Credentials.of(uid, gid), access);
+          || directory.protection().permits(Credentials.of(uid, gid), access);
     }
 
     private boolean mayRemove(Directory parent, Inode file) {

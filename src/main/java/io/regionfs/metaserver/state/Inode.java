@@ -6,8 +6,10 @@ import io.regionfs.meta.Relatime;
 import io.regionfs.meta.Revision;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Block;
+import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.ProtectedInode;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.Create;
@@ -228,7 +230,7 @@ class Inode {
   /** Whether it is a file whose bytes never change: it has a seal or an origin. */
   final boolean isSealedFile() {
     return type() == FileType.FILE_TYPE_FILE
-        && (CacheCommands.isCached(this) || Seals.isSealed(this));
+        && (CachedInodes.isCached(this) || Seals.isSealed(this));
   }
 
   final long mtime() {
@@ -256,8 +258,19 @@ class Inode {
     return size;
   }
 
+  /** What decides who may use the inode. */
+  final ProtectedInode protection() {
+    return new ProtectedInode(
+        new InodeId(id), Messages.type(type()), mode(), uid, gid, this::accessAcl);
+  }
+
+  private byte[] accessAcl() {
+    ByteString acl = xattrs == null ? null : xattrs.get(Acl.ACCESS);
+    return acl == null ? new byte[0] : acl.toByteArray();
+  }
+
   final Attributes attributes() {
-    boolean hasOrigin = type() == FileType.FILE_TYPE_FILE && CacheCommands.isCached(this);
+    boolean hasOrigin = type() == FileType.FILE_TYPE_FILE && CachedInodes.isCached(this);
     OriginRecord place = hasOrigin ? CachedInodes.placeOf(this) : OriginRecord.getDefaultInstance();
     Attributes.Builder message =
         Attributes.newBuilder()

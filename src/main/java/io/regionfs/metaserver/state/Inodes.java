@@ -281,7 +281,7 @@ public final class Inodes {
 
   void setXattrs(Inode inode, Xattrs xattrs) {
     touch(inode);
-    if (xattrs.get(CacheCommands.CACHE) != null) {
+    if (xattrs.get(CachedInodes.CACHE) != null) {
       caches.add(inode.id);
     } else if (!caches.isEmpty()) {
       caches.remove(inode.id);

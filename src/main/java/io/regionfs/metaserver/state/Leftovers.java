@@ -16,7 +16,7 @@ final class Leftovers {
 
   /** Whether the inode can become a leftover. */
   static boolean isCandidate(Inode inode) {
-    return (inode.isDirectory() || inode instanceof Symlink) && !CacheCommands.isCached(inode);
+    return (inode.isDirectory() || inode instanceof Symlink) && !CachedInodes.isCached(inode);
   }
 
   /** A directory that was never used, or that somebody has configured, is none. */

@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * Changed only by commands.
  */
 final class LegacyInodeLocks {
+  /** The number of a request of an earlier process that has not been made again yet. */
+  static final long KEPT_PLACE = Long.MAX_VALUE;
+
   /** Every owner in this map holds at least one range. */
   private final TreeMap<LockOwner, Held> held = new TreeMap<>();
 
@@ -140,7 +143,7 @@ final class LegacyInodeLocks {
   /** The place that is kept for this request of an earlier process, or null. */
   @Nullable FileLock keptPlace(FileLock request) {
     for (FileLock wait : waiting) {
-      if (wait.getRequest() == LegacyLockCommands.KEPT_PLACE && asksTheSame(wait, request)) {
+      if (wait.getRequest() == KEPT_PLACE && asksTheSame(wait, request)) {
         return wait;
       }
     }

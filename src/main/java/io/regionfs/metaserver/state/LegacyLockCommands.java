@@ -46,9 +46,6 @@ public final class LegacyLockCommands {
   /** The largest number of ranges and requests of all inodes. */
   static final int MOST = 1_000_000;
 
-  /** The number of a request of an earlier process that has not been made again yet. */
-  static final long KEPT_PLACE = Long.MAX_VALUE;
-
   private static final Reply GRANTED = reply(LockState.LOCK_STATE_GRANTED);
   private static final Reply WAITING = reply(LockState.LOCK_STATE_WAITING);
   public static final Reply DENIED = reply(LockState.LOCK_STATE_DENIED);
@@ -317,7 +314,7 @@ public final class LegacyLockCommands {
     Iterator<FileLock> turns = locks.waiting().iterator();
     while (turns.hasNext()) {
       FileLock next = turns.next();
-      if (next.getRequest() != KEPT_PLACE
+      if (next.getRequest() != LegacyInodeLocks.KEPT_PLACE
           && locks.conflicting(next) == null
           && isItsTurn(locks, next)) {
         turns.remove();
@@ -342,7 +339,7 @@ public final class LegacyLockCommands {
       return DENIED;
     }
     FileLock numbered =
-        lock.getRequest() == KEPT_PLACE
+        lock.getRequest() == LegacyInodeLocks.KEPT_PLACE
             ? null
             : locks.waiting(LockOwner.of(lock), lock.getRequest());
     FileLock wait = numbered != null ? numbered : locks.keptPlace(lock);
@@ -467,7 +464,7 @@ public final class LegacyLockCommands {
   private void keepPlace(LegacyInodeLocks locks, FileLock wait, List<FileLock> repeated) {
     if (repeated.stream().noneMatch(request -> LegacyInodeLocks.asksTheSame(request, wait))) {
       withdraw(locks, wait);
-    } else if (wait.getRequest() != KEPT_PLACE) {
+    } else if (wait.getRequest() != LegacyInodeLocks.KEPT_PLACE) {
       if (locks.keptPlace(wait) == null) {
         replace(locks, wait, asPlace(wait));
       } else {
@@ -486,6 +483,6 @@ public final class LegacyLockCommands {
   }
 
   private static FileLock asPlace(FileLock request) {
-    return request.toBuilder().setRequest(KEPT_PLACE).build();
+    return request.toBuilder().setRequest(LegacyInodeLocks.KEPT_PLACE).build();
   }
 }

@@ -468,7 +468,7 @@ public final class Namespace {
   /** Whether the inode is a sealed file or belongs to a cache, and so seldom changes. */
   public boolean isSealedOrCached(long id) {
     Inode inode = inodes.find(id);
-    return inode != null && (CacheCommands.isCached(inode) || Seals.isSealed(inode));
+    return inode != null && (CachedInodes.isCached(inode) || Seals.isSealed(inode));
   }
 
   /** Whether this node has the file open for writing, and no other one. */

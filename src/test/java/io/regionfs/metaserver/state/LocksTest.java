@@ -138,7 +138,7 @@ class LocksTest {
     lock(1, LOCK_KIND_UNLOCK, 0, 9, 0);
     assertThat(locks.granted()).isEmpty();
 
-    assertThat(locks.cancel(wait.setRequest(LegacyLockCommands.KEPT_PLACE)))
+    assertThat(locks.cancel(wait.setRequest(LegacyInodeLocks.KEPT_PLACE)))
         .isEqualTo(LOCK_STATE_DENIED);
 
     assertThat(locks.granted()).containsExactly(6L);
