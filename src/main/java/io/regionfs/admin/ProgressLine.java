@@ -1,6 +1,6 @@
 package io.regionfs.admin;
 
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import java.io.PrintWriter;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;

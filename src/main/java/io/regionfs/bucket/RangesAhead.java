@@ -4,7 +4,7 @@ import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.posix.Memory;
-import io.regionfs.posix.SpareMemory;
+import io.regionfs.posix.memory.SpareMemory;
 import io.regionfs.threads.FlightWindow;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,9 +1,9 @@
 package io.regionfs.csi;
 
 import csi.v1.Csi.VolumeCapability;
-import io.regionfs.posix.BindMount;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.mounts.BindMount;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;

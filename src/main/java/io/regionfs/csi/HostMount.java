@@ -8,7 +8,7 @@ import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.TreeWalk;
 import io.regionfs.admin.UnreadableFiles;
 import io.regionfs.model.FileHealth;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.EnumMap;

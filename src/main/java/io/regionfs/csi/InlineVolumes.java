@@ -4,7 +4,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.model.FileHealth;
 import io.regionfs.model.Sizes;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -33,7 +33,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.origin.BucketLogins;
 import io.regionfs.origin.OriginClient;
 import io.regionfs.origin.OriginService;
-import io.regionfs.posix.MemoryGroup;
+import io.regionfs.posix.memory.MemoryGroup;
 import io.regionfs.replication.FileHomes;
 import io.regionfs.replication.HeldJournals;
 import io.regionfs.replication.JournalSessions;

@@ -13,7 +13,7 @@ import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fuse.MountHandover;
 import io.regionfs.model.Release;
 import io.regionfs.posix.Descriptors;
-import io.regionfs.posix.ThisProcess;
+import io.regionfs.posix.processes.ThisProcess;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.TwinFile;
 import io.regionfs.restart.Waiter;

@@ -12,7 +12,7 @@ import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.fuse.StaleMounts;
 import io.regionfs.posix.Descriptors;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.restart.KeptConnection;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.Watchdog;

@@ -1,7 +1,7 @@
 package io.regionfs.doctor;
 
 import io.regionfs.doctor.Finding.Verdict;
-import io.regionfs.posix.Fusermount;
+import io.regionfs.posix.mounts.Fusermount;
 import io.regionfs.verbs.device.Libraries;
 import java.io.IOException;
 import java.io.RandomAccessFile;

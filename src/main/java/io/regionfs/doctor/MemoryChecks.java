@@ -3,7 +3,7 @@ package io.regionfs.doctor;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.LogoutCleanup;
 import io.regionfs.model.Sizes;
-import io.regionfs.posix.MemoryGroup;
+import io.regionfs.posix.memory.MemoryGroup;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;

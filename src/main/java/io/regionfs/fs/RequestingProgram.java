@@ -4,7 +4,7 @@ import io.regionfs.meta.Requester;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.ProtectedInode;
-import io.regionfs.posix.ThreadCredentials;
+import io.regionfs.posix.processes.ThreadCredentials;
 import org.jspecify.annotations.Nullable;
 
 /** A program of this host that waits for the answer to a request. */

@@ -2,8 +2,8 @@ package io.regionfs.fuse;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.posix.Inspections;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Inspections;
+import io.regionfs.posix.processes.Processes;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;

@@ -2,9 +2,9 @@ package io.regionfs.fuse;
 
 import io.regionfs.fuse.cache.own.OwnDescriptors;
 import io.regionfs.fuse.protocol.Request;
-import io.regionfs.posix.Inspections;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Syscalls;
+import io.regionfs.posix.processes.Inspections;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.threads.Workers;

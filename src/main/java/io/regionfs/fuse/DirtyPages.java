@@ -1,7 +1,7 @@
 package io.regionfs.fuse;
 
-import io.regionfs.posix.MemoryGroup;
-import io.regionfs.posix.SpareMemory;
+import io.regionfs.posix.memory.MemoryGroup;
+import io.regionfs.posix.memory.SpareMemory;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;

@@ -18,7 +18,7 @@ import io.regionfs.fuse.transport.Transport;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.restart.LockRecords;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.threads.DaemonThreads;

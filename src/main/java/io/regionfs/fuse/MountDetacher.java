@@ -1,8 +1,8 @@
 package io.regionfs.fuse;
 
 import io.regionfs.model.Errno;
-import io.regionfs.posix.Fusermount;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.mounts.Fusermount;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;

@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fuse.transport.DeviceChannel;
 import io.regionfs.fuse.transport.Transport;
-import io.regionfs.posix.PageTables;
+import io.regionfs.posix.memory.PageTables;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.Watchdog;
 import java.io.IOException;

@@ -2,8 +2,8 @@ package io.regionfs.fuse;
 
 import io.regionfs.posix.Capabilities;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ShellWords;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;

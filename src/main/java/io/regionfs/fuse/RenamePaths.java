@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.regionfs.model.Name;
 import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.Inspections;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.Syscalls;
+import io.regionfs.posix.processes.Inspections;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

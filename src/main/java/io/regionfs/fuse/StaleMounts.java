@@ -2,8 +2,8 @@ package io.regionfs.fuse;
 
 import io.regionfs.model.Errno;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.MountReplacement;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountReplacement;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

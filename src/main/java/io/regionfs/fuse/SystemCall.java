@@ -2,10 +2,10 @@ package io.regionfs.fuse;
 
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
-import io.regionfs.posix.Inspections;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.Syscalls;
+import io.regionfs.posix.processes.Inspections;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;

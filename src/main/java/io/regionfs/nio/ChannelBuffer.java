@@ -4,8 +4,8 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.memory.MappedMemory;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 

@@ -4,7 +4,7 @@ import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Credentials;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.ThreadCredentials;
+import io.regionfs.posix.processes.ThreadCredentials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,8 +2,8 @@ package io.regionfs.origin;
 
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.MountTable;
 import io.regionfs.posix.SystemCallException;
+import io.regionfs.posix.mounts.MountTable;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;

@@ -2,10 +2,10 @@ package io.regionfs.origin;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
-import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.Capabilities;
 import io.regionfs.posix.FileStat;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.posix.processes.ActingUser;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.Caller;
 import io.regionfs.proto.OriginMount;

@@ -3,11 +3,11 @@ package io.regionfs.origin;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;
 import io.regionfs.origin.OriginTree.Found;
-import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
+import io.regionfs.posix.processes.ActingUser;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 

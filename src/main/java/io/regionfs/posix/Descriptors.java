@@ -145,7 +145,7 @@ public final class Descriptors {
   }
 
   /** Has exec(2) close all descriptors but stdin, stdout and stderr. */
-  static void closeOthersOnExec() {
+  public static void closeOthersOnExec() {
     String[] open = new File("/proc/self/fd").list();
     for (String name : open == null ? new String[0] : open) {
       if (Integer.parseInt(name) >= FIRST_OWN) {

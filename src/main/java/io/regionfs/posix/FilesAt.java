@@ -113,7 +113,7 @@ public final class FilesAt {
     return new SystemCallException(errno, CALLS.strerror(errno));
   }
 
-  static long checked(long result) throws SystemCallException {
+  public static long checked(long result) throws SystemCallException {
     if (result < 0) {
       throw failure();
     }

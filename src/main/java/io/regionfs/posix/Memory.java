@@ -12,7 +12,7 @@ import sun.misc.Unsafe;
  * Loads and stores at raw addresses. Nothing is checked. Access to an address that is not mapped,
  * or to a tmpfs page for which there is no memory, ends in an InternalError or a crash. So the
  * caller must keep the mapping and must have allocated the page. Where others can take the page
- * away, use {@link MappedMemory}.
+ * away, use {@link io.regionfs.posix.memory.MappedMemory}.
  */
 public final class Memory {
   private static final Unsafe UNSAFE = unsafe();
@@ -146,7 +146,7 @@ public final class Memory {
   }
 
   /** A string for the C library. The caller frees it. */
-  static long allocateText(String text) {
+  public static long allocateText(String text) {
     byte[] bytes = (text + "\0").getBytes(StandardCharsets.UTF_8);
     long address = allocate(bytes.length);
     put(address, bytes, 0, bytes.length);

@@ -7,7 +7,7 @@ public final class ResourceLimits {
   private ResourceLimits() {}
 
   /** The present limit of this process; Long.MAX_VALUE if it has none. */
-  static long soft(int resource) {
+  public static long soft(int resource) {
     long limits = Memory.allocate(2 * Long.BYTES);
     try {
       boolean known = LibC.INSTANCE.syscall(Syscalls.PRLIMIT64, 0, resource, 0, limits, 0, 0) == 0;

@@ -1,8 +1,7 @@
 /**
  * System calls and raw memory: libc through jnr-ffi, loads and stores at addresses.
  *
- * <p>Invariant: an address or descriptor belongs to the caller that got it. Only {@link
- * io.regionfs.posix.ProcessWatch} keeps state.
+ * <p>Invariant: an address or descriptor belongs to the caller that got it.
  */
 @NullMarked
 package io.regionfs.posix;

@@ -1,6 +1,6 @@
 package io.regionfs.restart;
 
-import io.regionfs.posix.ThisProcess;
+import io.regionfs.posix.processes.ThisProcess;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -2,7 +2,7 @@ package io.regionfs.restart;
 
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

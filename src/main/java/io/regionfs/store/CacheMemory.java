@@ -1,7 +1,7 @@
 package io.regionfs.store;
 
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.DetachedTmpfs;
+import io.regionfs.posix.mounts.DetachedTmpfs;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.AddressSpace;
+import io.regionfs.posix.memory.AddressSpace;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashSet;

@@ -1,7 +1,7 @@
 package io.regionfs.store;
 
-import io.regionfs.posix.AddressSpace;
-import io.regionfs.posix.MappingLimit;
+import io.regionfs.posix.memory.AddressSpace;
+import io.regionfs.posix.memory.MappingLimit;
 
 /**
  * Divides the mappings that a node may have. What is left is for threads, buffers and twins.

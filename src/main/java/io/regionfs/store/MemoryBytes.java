@@ -4,8 +4,8 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.memory.MappedMemory;
 
 /**
  * Operations on the bytes of a region's memory: copying them in and out, and clearing them. The

@@ -1,7 +1,7 @@
 package io.regionfs.store;
 
-import io.regionfs.posix.HugePages;
 import io.regionfs.posix.KernelPage;
+import io.regionfs.posix.mounts.HugePages;
 
 /** Rounding to the pages in which tmpfs gives memory. */
 public final class Pages {

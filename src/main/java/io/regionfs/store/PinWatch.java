@@ -1,6 +1,6 @@
 package io.regionfs.store;
 
-import io.regionfs.posix.PageFrames;
+import io.regionfs.posix.memory.PageFrames;
 import io.regionfs.threads.DeferredTask;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Fabric;

@@ -1,7 +1,7 @@
 package io.regionfs.store;
 
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.MemoryWatch;
+import io.regionfs.posix.memory.MemoryWatch;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;

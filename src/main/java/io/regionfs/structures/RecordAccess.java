@@ -2,8 +2,8 @@ package io.regionfs.structures;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.memory.MappedMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;

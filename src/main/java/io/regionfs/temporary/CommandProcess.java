@@ -1,9 +1,9 @@
 package io.regionfs.temporary;
 
-import io.regionfs.posix.Inheritance;
-import io.regionfs.posix.MountUsers;
-import io.regionfs.posix.Processes;
-import io.regionfs.posix.SpawnedProcess;
+import io.regionfs.posix.mounts.MountUsers;
+import io.regionfs.posix.processes.Inheritance;
+import io.regionfs.posix.processes.Processes;
+import io.regionfs.posix.processes.SpawnedProcess;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.end.RunEnd;

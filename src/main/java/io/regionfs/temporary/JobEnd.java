@@ -2,8 +2,8 @@ package io.regionfs.temporary;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.Processes;
-import io.regionfs.posix.SpawnedProcess;
+import io.regionfs.posix.processes.Processes;
+import io.regionfs.posix.processes.SpawnedProcess;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.Slurm;
 import io.regionfs.temporary.end.KillWait;

@@ -3,7 +3,7 @@ package io.regionfs.temporary;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.temporary.agent.Slurm;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -4,7 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.options.MountWords;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
 import java.io.IOException;

@@ -2,8 +2,8 @@ package io.regionfs.temporary;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
-import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ShellWords;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.agent.WorkDirectory;
 import java.io.IOException;

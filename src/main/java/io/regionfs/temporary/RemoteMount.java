@@ -1,7 +1,7 @@
 package io.regionfs.temporary;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
 import java.util.List;
 

@@ -1,7 +1,7 @@
 package io.regionfs.temporary;
 
-import io.regionfs.posix.Processes;
 import io.regionfs.posix.TerminalText;
+import io.regionfs.posix.processes.Processes;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.Collection;

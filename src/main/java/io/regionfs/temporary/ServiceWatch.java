@@ -1,6 +1,6 @@
 package io.regionfs.temporary;
 
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.threads.DaemonThreads;

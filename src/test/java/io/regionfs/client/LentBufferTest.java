@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.posix.ShortenedMapping;
+import io.regionfs.posix.memory.ShortenedMapping;
 import io.regionfs.proto.Attach;
 import io.regionfs.proto.ChangeWord;
 import io.regionfs.proto.Expose;

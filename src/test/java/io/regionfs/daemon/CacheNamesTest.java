@@ -15,7 +15,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.proto.ChangeCache;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;

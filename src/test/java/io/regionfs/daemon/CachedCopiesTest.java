@@ -25,7 +25,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.posix.Memory;
-import io.regionfs.posix.SpareMemory;
+import io.regionfs.posix.memory.SpareMemory;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.store.LentMemory;

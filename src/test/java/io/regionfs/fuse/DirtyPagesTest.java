@@ -2,7 +2,7 @@ package io.regionfs.fuse;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.posix.MemoryGroup;
+import io.regionfs.posix.memory.MemoryGroup;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;

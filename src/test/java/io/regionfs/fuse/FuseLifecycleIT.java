@@ -12,7 +12,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

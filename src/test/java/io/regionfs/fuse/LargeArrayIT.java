@@ -2,7 +2,7 @@ package io.regionfs.fuse;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.testing.TimedOut;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.MemoryLimit;

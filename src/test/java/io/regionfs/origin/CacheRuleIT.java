@@ -3,7 +3,7 @@ package io.regionfs.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.testing.Seeds;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.Shell;

@@ -1,6 +1,6 @@
 package io.regionfs.origin;
 
-import io.regionfs.posix.ActingUser;
+import io.regionfs.posix.processes.ActingUser;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.SystemEnvironment;

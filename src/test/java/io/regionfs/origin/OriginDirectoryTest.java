@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.posix.ActingUser;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.processes.ActingUser;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
 import java.io.IOException;

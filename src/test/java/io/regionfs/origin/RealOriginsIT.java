@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.fuse.protocol.FuseLimits;
-import io.regionfs.posix.MountTable;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.Shell;
 import io.regionfs.threads.SystemEnvironment;

@@ -2,6 +2,7 @@ package io.regionfs.posix;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,7 +4,7 @@ import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -13,7 +13,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
-import io.regionfs.posix.OwnTmpfs;
+import io.regionfs.posix.mounts.OwnTmpfs;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
 import io.regionfs.threads.ManualEnvironment;

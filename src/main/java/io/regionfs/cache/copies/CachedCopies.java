@@ -4,7 +4,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.MemoryWatch;
+import io.regionfs.posix.memory.MemoryWatch;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.SpareRegion;
 import io.regionfs.store.SpareRegions;

@@ -5,7 +5,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.meta.Metadata;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.DirectoryNotEmptyException;

@@ -9,7 +9,7 @@ import io.regionfs.bucket.UserProfile;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.cli.process.ThisProgram;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.threads.DaemonThreads;
 import java.io.File;
 import java.io.IOException;

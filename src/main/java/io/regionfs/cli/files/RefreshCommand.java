@@ -3,7 +3,7 @@ package io.regionfs.cli.files;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -28,7 +28,7 @@ import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.model.UserInput;
 import io.regionfs.posix.Architecture;
 import io.regionfs.posix.HostFeatures;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.Waiter;
 import io.regionfs.verbs.disni.Pinning;

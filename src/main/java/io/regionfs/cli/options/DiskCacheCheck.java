@@ -4,7 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.cache.disk.DiskDirectory;
 import io.regionfs.doctor.Finding;
 import io.regionfs.model.Sizes;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;

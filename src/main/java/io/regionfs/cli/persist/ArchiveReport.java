@@ -5,7 +5,7 @@ import io.regionfs.admin.Json;
 import io.regionfs.archive.Progress;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.threads.DaemonThreads;
 import java.io.PrintWriter;
 import java.util.LinkedHashMap;

@@ -8,7 +8,7 @@ import io.regionfs.model.UserInput;
 import io.regionfs.persist.Claim;
 import io.regionfs.persist.Persister;
 import io.regionfs.persist.Target;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;

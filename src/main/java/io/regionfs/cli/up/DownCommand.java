@@ -6,7 +6,7 @@ import io.regionfs.admin.Program;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.temporary.Agents;
 import io.regionfs.temporary.Launcher;
 import io.regionfs.temporary.Reporter;

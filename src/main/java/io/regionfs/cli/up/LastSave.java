@@ -2,7 +2,7 @@ package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.temporary.Agents;
 import io.regionfs.temporary.JobEnd;
 import io.regionfs.temporary.ServiceWatch;

@@ -1,8 +1,8 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.model.UserInput;
-import io.regionfs.posix.Processes;
 import io.regionfs.posix.TerminalText;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.FileOutputStream;

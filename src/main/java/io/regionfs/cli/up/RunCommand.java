@@ -7,7 +7,7 @@ import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.model.UserInput;
-import io.regionfs.posix.Inheritance;
+import io.regionfs.posix.processes.Inheritance;
 import io.regionfs.temporary.Agents;
 import io.regionfs.temporary.ClusterRequest;
 import io.regionfs.temporary.CommandProcess;

@@ -12,7 +12,7 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.temporary.Reporter;
 import io.regionfs.threads.DaemonThreads;
 import java.lang.management.ManagementFactory;

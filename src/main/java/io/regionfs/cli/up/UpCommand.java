@@ -2,7 +2,7 @@ package io.regionfs.cli.up;
 
 import io.regionfs.admin.Json;
 import io.regionfs.cli.output.Reporters;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.temporary.Agents;
 import io.regionfs.temporary.Reporter;
 import io.regionfs.temporary.Startup;

@@ -2,9 +2,9 @@ package io.regionfs.daemon.state;
 
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.model.UserInput;
-import io.regionfs.posix.Processes;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.posix.Users;
+import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.store.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.FileStore;

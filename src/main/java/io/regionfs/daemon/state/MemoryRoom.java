@@ -2,8 +2,8 @@ package io.regionfs.daemon.state;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.model.Sizes;
-import io.regionfs.posix.MemoryGroup;
-import io.regionfs.posix.MemoryInfo;
+import io.regionfs.posix.memory.MemoryGroup;
+import io.regionfs.posix.memory.MemoryInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

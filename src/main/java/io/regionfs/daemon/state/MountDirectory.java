@@ -1,8 +1,8 @@
 package io.regionfs.daemon.state;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.posix.MountTable;
 import io.regionfs.posix.ShellWords;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

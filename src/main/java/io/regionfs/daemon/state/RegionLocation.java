@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.posix.MountTable;
-import io.regionfs.posix.OwnTmpfs;
+import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.posix.mounts.OwnTmpfs;
 import io.regionfs.store.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.Files;

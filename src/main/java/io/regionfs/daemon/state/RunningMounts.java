@@ -2,8 +2,8 @@ package io.regionfs.daemon.state;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlClient;
-import io.regionfs.posix.MountTable;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.Writer;

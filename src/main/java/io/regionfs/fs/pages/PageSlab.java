@@ -1,9 +1,9 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.posix.AddressSpace;
-import io.regionfs.posix.HugePages;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.memory.AddressSpace;
+import io.regionfs.posix.mounts.HugePages;
 import io.regionfs.restart.TwinFile;
 import java.io.IOException;
 import java.util.BitSet;

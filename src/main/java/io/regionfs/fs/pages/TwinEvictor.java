@@ -4,7 +4,7 @@ import io.regionfs.data.Changes.Range;
 import io.regionfs.data.ReadSink;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.KernelPage;
-import io.regionfs.posix.MemoryWatch;
+import io.regionfs.posix.memory.MemoryWatch;
 import io.regionfs.restart.TwinFile;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;

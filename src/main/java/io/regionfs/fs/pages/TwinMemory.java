@@ -1,8 +1,8 @@
 package io.regionfs.fs.pages;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.posix.AddressSpace;
 import io.regionfs.posix.KernelPage;
+import io.regionfs.posix.memory.AddressSpace;
 import io.regionfs.restart.TwinFile;
 import java.io.IOException;
 import java.util.Objects;

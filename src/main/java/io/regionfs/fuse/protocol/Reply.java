@@ -5,7 +5,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.Memory;
-import io.regionfs.posix.PageTables;
+import io.regionfs.posix.memory.PageTables;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 

@@ -1,7 +1,7 @@
 package io.regionfs.fuse.transport;
 
 import io.regionfs.model.Errno;
-import io.regionfs.posix.ThreadFate;
+import io.regionfs.posix.processes.ThreadFate;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

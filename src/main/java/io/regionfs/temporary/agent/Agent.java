@@ -3,7 +3,7 @@ package io.regionfs.temporary.agent;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.temporary.end.ShareEnd;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;

@@ -218,7 +218,7 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public record Empty() {}
 
   /**
-   * A process, by its id and its {@linkplain io.regionfs.posix.Processes#startOf start}.
+   * A process, by its id and its {@linkplain io.regionfs.posix.processes.Processes#startOf start}.
    *
    * @param mountMillis how long the mount waits for 'run' when Slurm ends the job
    */

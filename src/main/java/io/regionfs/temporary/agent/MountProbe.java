@@ -1,9 +1,9 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.posix.MountTable;
-import io.regionfs.posix.MountUsers;
 import io.regionfs.posix.ShellWords;
+import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.posix.mounts.MountUsers;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;

@@ -1,8 +1,8 @@
 package io.regionfs.verbs.soft;
 
 import io.regionfs.model.Errno;
-import io.regionfs.posix.MappedMemory;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.memory.MappedMemory;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,7 +1,7 @@
 package io.regionfs.verbs.soft;
 
 import com.ibm.disni.verbs.IbvMr;
-import io.regionfs.posix.MappedMemory;
+import io.regionfs.posix.memory.MappedMemory;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.soft.SoftReceiveQueue.Receive;
 import org.jspecify.annotations.Nullable;

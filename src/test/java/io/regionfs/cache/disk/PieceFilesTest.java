@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.cache.disk.PieceStore.Found;
 import io.regionfs.posix.Memory;
-import io.regionfs.posix.MountTable;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.io.UncheckedIOException;

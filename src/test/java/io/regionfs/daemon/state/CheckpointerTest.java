@@ -9,7 +9,7 @@ import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.data.Slot;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.OwnTmpfs;
+import io.regionfs.posix.mounts.OwnTmpfs;
 import io.regionfs.store.LentMemoryOptions;
 import io.regionfs.store.MemoryDirectory;
 import io.regionfs.store.TestMemory;

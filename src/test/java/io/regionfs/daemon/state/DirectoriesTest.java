@@ -2,7 +2,7 @@ package io.regionfs.daemon.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;

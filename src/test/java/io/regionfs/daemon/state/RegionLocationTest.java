@@ -3,9 +3,9 @@ package io.regionfs.daemon.state;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.regionfs.posix.HugePages;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.OwnTmpfs;
+import io.regionfs.posix.mounts.HugePages;
+import io.regionfs.posix.mounts.OwnTmpfs;
 import io.regionfs.store.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,9 +2,9 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.posix.HugePages;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.mounts.HugePages;
 import io.regionfs.restart.TwinFile;
 import io.regionfs.testing.Seeds;
 import java.io.IOException;

@@ -15,7 +15,7 @@ import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.MountTable;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.testing.Ports;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.auth.Secrets;
 import io.regionfs.auth.tls.Encryption;
-import io.regionfs.posix.ShortenedMapping;
+import io.regionfs.posix.memory.ShortenedMapping;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Connection;

@@ -3,8 +3,8 @@ package io.regionfs.fuse.cache.own;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
-import io.regionfs.posix.SharedMappings;
 import io.regionfs.posix.Syscalls;
+import io.regionfs.posix.processes.SharedMappings;
 import java.nio.file.Path;
 import java.util.OptionalLong;
 

@@ -1,6 +1,6 @@
 package io.regionfs.fuse.cache.pages;
 
-import io.regionfs.posix.ThreadState;
+import io.regionfs.posix.processes.ThreadState;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;

@@ -1,6 +1,6 @@
 package io.regionfs.fuse.cache.pages;
 
-import io.regionfs.posix.ThreadState;
+import io.regionfs.posix.processes.ThreadState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;

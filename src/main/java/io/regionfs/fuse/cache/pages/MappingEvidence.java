@@ -1,7 +1,7 @@
 package io.regionfs.fuse.cache.pages;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.posix.Processes;
+import io.regionfs.posix.processes.Processes;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;

@@ -19,7 +19,7 @@ import io.regionfs.model.ExtentSet;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
-import io.regionfs.posix.ThreadState;
+import io.regionfs.posix.processes.ThreadState;
 import io.regionfs.threads.SystemEnvironment;
 import java.lang.reflect.Proxy;
 import java.time.Instant;

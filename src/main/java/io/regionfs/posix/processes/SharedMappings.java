@@ -1,0 +1,95 @@
+package io.regionfs.posix.processes;
+
+import io.regionfs.model.Errno;
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Locale;
+import java.util.OptionalLong;
+
+/**
+ * Looks through the shared mappings of another process.
+ *
+ * <p>Source: PROCMAP_QUERY in linux/fs.h, from Linux 6.11.
+ */
+public final class SharedMappings {
+  private static final long PROCMAP_QUERY = 0xC0686611L;
+  private static final long SHARED = 0x08;
+  private static final long COVERING_OR_NEXT = 0x10;
+  private static final long FILE_BACKED = 0x20;
+
+  /** Offsets in struct procmap_query. */
+  private static final int FLAGS = 8;
+
+  private static final int ADDRESS = 16;
+  private static final int END = 32;
+  private static final int INODE = 64;
+  private static final int MAJOR = 72;
+  private static final int MINOR = 76;
+  private static final int BYTES = 104;
+
+  private SharedMappings() {}
+
+  /**
+   * False if the process of this thread certainly has no shared mapping of the file. True also if
+   * the thread has ended or may not be examined, and on older kernels.
+   */
+  public static boolean mayInclude(int thread, int major, int minor, long inode) {
+    return !HostFeatures.ofThisProcess().has(HostFeature.MAPS_QUERY)
+        || Inspections.BRIEF.of(thread, () -> search(thread, major, minor, inode), true);
+  }
+
+  /**
+   * How many mappings of the file the process has, shared or private; empty if it hides them. This
+   * works on all kernels, but reads the whole list. Source: proc_pid_maps(5).
+   */
+  public static OptionalLong count(int thread, int major, int minor, long inode) {
+    String file = String.format(Locale.ROOT, " %02x:%02x %d ", major, minor, inode);
+    return Inspections.BRIEF.of(thread, () -> countLinesWith(thread, file), OptionalLong.of(0));
+  }
+
+  private static OptionalLong countLinesWith(int thread, String text) {
+    try (BufferedReader maps =
+        Files.newBufferedReader(
+            Path.of("/proc/" + thread + "/maps"), StandardCharsets.ISO_8859_1)) {
+      return OptionalLong.of(maps.lines().filter(line -> line.contains(text)).count());
+    } catch (AccessDeniedException e) {
+      return OptionalLong.empty();
+    } catch (IOException | UncheckedIOException e) {
+      return OptionalLong.of(0); // the thread has ended
+    }
+  }
+
+  private static boolean search(int thread, int major, int minor, long inode) {
+    int maps = LibC.INSTANCE.open("/proc/" + thread + "/maps", LibC.O_RDONLY | LibC.O_CLOEXEC, 0);
+    if (maps < 0) {
+      return true;
+    }
+    long query = Memory.allocate(BYTES);
+    try {
+      Memory.fill(query, BYTES, (byte) 0);
+      Memory.putLong(query, BYTES);
+      Memory.putLong(query + FLAGS, SHARED | COVERING_OR_NEXT | FILE_BACKED);
+      while (LibC.INSTANCE.ioctl(maps, PROCMAP_QUERY, query) == 0) {
+        if (Memory.getLong(query + INODE) == inode
+            && Memory.getInt(query + MAJOR) == major
+            && Memory.getInt(query + MINOR) == minor) {
+          return true;
+        }
+        Memory.putLong(query + ADDRESS, Memory.getLong(query + END));
+      }
+      return LibC.errno() != Errno.ENOENT.code();
+    } finally {
+      Memory.free(query);
+      LibC.INSTANCE.close(maps);
+    }
+  }
+}
