@@ -44,7 +44,7 @@ public record ArchivedFile(
   }
 
   /** The same file under another name, which is in the archive already. */
-  ArchivedFile linkedTo(String earlier) {
+  public ArchivedFile linkedTo(String earlier) {
     return new ArchivedFile(
         name, type, mode, uid, gid, major, minor, "", earlier, 0, List.of(), accessed, modified,
         Map.of(), null);
@@ -54,7 +54,7 @@ public record ArchivedFile(
     return withContents(size, data, modified);
   }
 
-  ArchivedFile withContents(long length, List<Segment> data, Instant time) {
+  public ArchivedFile withContents(long length, List<Segment> data, Instant time) {
     return new ArchivedFile(
         name, type, mode, uid, gid, major, minor, link, sameAs, length, data, accessed, time,
         xattrs, stripes);

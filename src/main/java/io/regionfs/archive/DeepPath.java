@@ -10,12 +10,12 @@ import io.regionfs.posix.SystemCallException;
  *
  * @param opened whether {@link #close} closes the directory
  */
-record DeepPath(int directory, String path, boolean opened) implements AutoCloseable {
+public record DeepPath(int directory, String path, boolean opened) implements AutoCloseable {
   /** Leaves room for what {@link FilesAt} puts before a path. */
   private static final int MOST_BYTES = 4000;
 
   /** The caller closes the result. */
-  static DeepPath of(int root, String path) throws SystemCallException {
+  public static DeepPath of(int root, String path) throws SystemCallException {
     DeepPath reached = new DeepPath(root, path, false);
     while (reached.path.length() > MOST_BYTES) {
       try (DeepPath above = reached) {

@@ -3,14 +3,17 @@ package io.regionfs.archive;
 import io.regionfs.posix.NativeText;
 import java.io.IOException;
 
-/** A program has changed a file so that a {@link TreeSnapshot} cannot be taken or read. */
+/**
+ * A program has changed a file so that a {@link io.regionfs.archive.snapshot.TreeSnapshot} cannot
+ * be taken or read.
+ */
 public final class FileChangedException extends IOException {
   private static final long serialVersionUID = 1;
 
   private final String name;
   private final boolean hasGivenWay;
 
-  FileChangedException(String name, String how) {
+  public FileChangedException(String name, String how) {
     this(name, how, false);
   }
 
@@ -20,7 +23,7 @@ public final class FileChangedException extends IOException {
     this.hasGivenWay = hasGivenWay;
   }
 
-  static FileChangedException gaveWay(String name) {
+  public static FileChangedException gaveWay(String name) {
     return new FileChangedException(
         name, "was removed before it was saved, and the job needs its memory", true);
   }
@@ -29,7 +32,7 @@ public final class FileChangedException extends IOException {
     return name;
   }
 
-  /** See {@link MemoryGuard}. */
+  /** See {@link io.regionfs.archive.snapshot.MemoryGuard}. */
   public boolean hasGivenWay() {
     return hasGivenWay;
   }

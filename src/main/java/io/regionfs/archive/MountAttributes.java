@@ -26,7 +26,7 @@ public final class MountAttributes {
    * The version of a file's bytes. Empty while the file is open for writing; null if the filesystem
    * does not know.
    */
-  static @Nullable String version(int root, String name) throws SystemCallException {
+  public static @Nullable String version(int root, String name) throws SystemCallException {
     return attribute(root, name, VERSION);
   }
 

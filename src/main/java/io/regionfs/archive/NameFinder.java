@@ -21,13 +21,13 @@ import org.jspecify.annotations.Nullable;
  * @param root the directory; the caller closes it
  * @param caches those that it has warned of, because it may come across them again
  */
-record NameFinder(int root, Exclusions excluded, Progress progress, Set<String> caches) {
-  NameFinder(int root, Exclusions excluded, Progress progress) {
+public record NameFinder(int root, Exclusions excluded, Progress progress, Set<String> caches) {
+  public NameFinder(int root, Exclusions excluded, Progress progress) {
     this(root, excluded, progress, ConcurrentHashMap.newKeySet());
   }
 
   /** Gets the path of each file, that of a directory before those of its contents. */
-  interface Receiver<E extends Exception> {
+  public interface Receiver<E extends Exception> {
     void found(String name) throws E;
   }
 
@@ -36,13 +36,14 @@ record NameFinder(int root, Exclusions excluded, Progress progress, Set<String> 
    */
   private record Level(String prefix, Iterator<FilesAt.Entry> left) {}
 
-  <E extends Exception> void findAll(Receiver<E> receiver) throws E {
+  public <E extends Exception> void findAll(Receiver<E> receiver) throws E {
     receiver.found("");
     find(new Level("", listOrNote("").iterator()), receiver);
   }
 
   /** Finds the entries of a directory that are not known, and all that is below them. */
-  void findNew(String directory, Predicate<String> known, Receiver<RuntimeException> receiver)
+  public void findNew(
+      String directory, Predicate<String> known, Receiver<RuntimeException> receiver)
       throws SystemCallException {
     String prefix = directory.isEmpty() ? "" : directory + "/";
     List<FilesAt.Entry> entries = list(directory);

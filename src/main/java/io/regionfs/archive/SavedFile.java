@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param descriptor −1 if it has no bytes
  */
-record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implements AutoCloseable {
+public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
+    implements AutoCloseable {
 
   private static final int PERMISSIONS = 07777;
   private static final int FLAGS = LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW;
@@ -30,14 +31,14 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
   private static final long DIRECT_BYTES = 256 << 10;
 
   /** Opens and describes a file. The caller closes the result. */
-  static SavedFile open(int root, String name) throws SystemCallException {
+  public static SavedFile open(int root, String name) throws SystemCallException {
     return open(root, name, true);
   }
 
   /**
    * @param opens false: only describes the file, without its segments
    */
-  static SavedFile open(int root, String name, boolean opens) throws SystemCallException {
+  public static SavedFile open(int root, String name, boolean opens) throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, name)) {
       return open(at, name, opens);
     }
@@ -74,19 +75,19 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
   }
 
   /** With a descriptor of whatever has the name now. */
-  SavedFile reopened(int root) throws SystemCallException {
+  public SavedFile reopened(int root) throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, described.name())) {
       return new SavedFile(described, stat, openToRead(at, stat));
     }
   }
 
   /** Closes the descriptor, and returns the file without it. */
-  SavedFile closed() {
+  public SavedFile closed() {
     close();
     return new SavedFile(described, stat, -1);
   }
 
-  boolean hasVersion(String version) throws SystemCallException {
+  public boolean hasVersion(String version) throws SystemCallException {
     return version.equals(MountAttributes.version(descriptor));
   }
 
@@ -168,7 +169,7 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
    *
    * @return fewer if the file has become shorter
    */
-  byte[] read(long offset, int length) throws SystemCallException {
+  public byte[] read(long offset, int length) throws SystemCallException {
     long buffer = Memory.allocate(Math.max(1, length));
     try {
       byte[] bytes = new byte[read(buffer, length, offset)];
@@ -181,7 +182,7 @@ record SavedFile(ArchivedFile described, FileStat stat, int descriptor) implemen
 
   /** Fills the buffer, unless the file ends before. */
   @CanIgnoreReturnValue
-  ByteBuffer read(ByteBuffer into, long offset) throws SystemCallException {
+  public ByteBuffer read(ByteBuffer into, long offset) throws SystemCallException {
     if (into.isDirect()) {
       int at = into.position();
       into.position(at + read(Memory.addressOf(into) + at, into.remaining(), offset));

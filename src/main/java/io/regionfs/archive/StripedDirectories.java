@@ -4,11 +4,11 @@ import java.util.HashSet;
 import java.util.Set;
 
 /** Remembers the saved directories whose new files are striped. */
-final class StripedDirectories {
+public final class StripedDirectories {
   private final Set<String> names = new HashSet<>();
 
   /** Marks a file that is not striped although its directory is. The directory must come first. */
-  ArchivedFile mark(ArchivedFile file) {
+  public ArchivedFile mark(ArchivedFile file) {
     if (file.isDirectory() && file.xattrs().containsKey(PlacementAttributes.STRIPE)) {
       names.add(file.name());
     }

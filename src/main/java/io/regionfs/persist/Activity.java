@@ -2,7 +2,7 @@ package io.regionfs.persist;
 
 import static io.regionfs.archive.FileNames.upwards;
 
-import io.regionfs.archive.FileStatus;
+import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.posix.FileStat;
 import java.time.Instant;
 import java.util.Collection;

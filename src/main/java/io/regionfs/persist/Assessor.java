@@ -3,7 +3,7 @@ package io.regionfs.persist;
 import static io.regionfs.persist.Lists.only;
 
 import io.regionfs.archive.FileNames;
-import io.regionfs.archive.FileStatus;
+import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.persist.Activity.Seen;
 import io.regionfs.persist.Manifest.Assessment;
 import io.regionfs.posix.NativeText;

@@ -1,15 +1,15 @@
 package io.regionfs.persist;
 
-import io.regionfs.archive.Digest;
 import io.regionfs.archive.FileChangedException;
 import io.regionfs.archive.FileNames;
-import io.regionfs.archive.HeldFile;
-import io.regionfs.archive.HoldPolicy;
-import io.regionfs.archive.MemoryGuard;
 import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.Reservation;
-import io.regionfs.archive.Workers;
+import io.regionfs.archive.snapshot.Digest;
+import io.regionfs.archive.snapshot.HeldFile;
+import io.regionfs.archive.snapshot.HoldPolicy;
+import io.regionfs.archive.snapshot.MemoryGuard;
+import io.regionfs.archive.snapshot.Workers;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.io.InterruptedIOException;

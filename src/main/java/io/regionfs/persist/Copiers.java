@@ -1,8 +1,8 @@
 package io.regionfs.persist;
 
-import io.regionfs.archive.Digest;
 import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.Progress;
+import io.regionfs.archive.snapshot.Digest;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Path;

@@ -3,10 +3,10 @@ package io.regionfs.persist;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.regionfs.archive.Checksum;
-import io.regionfs.archive.Digest;
-import io.regionfs.archive.FileStatus;
 import io.regionfs.archive.Progress;
-import io.regionfs.archive.Workers;
+import io.regionfs.archive.snapshot.Digest;
+import io.regionfs.archive.snapshot.FileStatus;
+import io.regionfs.archive.snapshot.Workers;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

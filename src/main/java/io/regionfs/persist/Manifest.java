@@ -1,8 +1,8 @@
 package io.regionfs.persist;
 
 import io.regionfs.archive.ArchivedFile;
-import io.regionfs.archive.Digest;
 import io.regionfs.archive.FileNames;
+import io.regionfs.archive.snapshot.Digest;
 import io.regionfs.posix.NativeText;
 import java.time.Instant;
 import java.util.List;

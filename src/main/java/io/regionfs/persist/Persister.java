@@ -1,18 +1,18 @@
 package io.regionfs.persist;
 
-import io.regionfs.archive.Digest;
 import io.regionfs.archive.EvictionAttributes;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
-import io.regionfs.archive.FileStatus;
-import io.regionfs.archive.HeldFile;
-import io.regionfs.archive.HoldPolicy;
-import io.regionfs.archive.LostFileException;
-import io.regionfs.archive.MemoryGuard;
 import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.Progress;
-import io.regionfs.archive.TreeSnapshot;
-import io.regionfs.archive.Workers;
+import io.regionfs.archive.snapshot.Digest;
+import io.regionfs.archive.snapshot.FileStatus;
+import io.regionfs.archive.snapshot.HeldFile;
+import io.regionfs.archive.snapshot.HoldPolicy;
+import io.regionfs.archive.snapshot.LostFileException;
+import io.regionfs.archive.snapshot.MemoryGuard;
+import io.regionfs.archive.snapshot.TreeSnapshot;
+import io.regionfs.archive.snapshot.Workers;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package io.regionfs.persist;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import io.regionfs.archive.Workers;
+import io.regionfs.archive.snapshot.Workers;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;

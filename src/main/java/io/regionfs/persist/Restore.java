@@ -3,7 +3,7 @@ package io.regionfs.persist;
 import io.regionfs.archive.FileNames;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.TreeLoader;
-import io.regionfs.archive.Workers;
+import io.regionfs.archive.snapshot.Workers;
 import io.regionfs.posix.NativeText;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -5,7 +5,7 @@ import io.regionfs.archive.Progress;
 import io.regionfs.archive.Reservation;
 import io.regionfs.archive.Segment;
 import io.regionfs.archive.TreeLoader;
-import io.regionfs.archive.Workers;
+import io.regionfs.archive.snapshot.Workers;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;

@@ -3,7 +3,7 @@ package io.regionfs.persist;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.FileNames;
-import io.regionfs.archive.FileStatus;
+import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.posix.FileStat;
 import java.time.Instant;
 import java.util.ArrayList;

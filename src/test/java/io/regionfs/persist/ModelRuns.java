@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileNames;
-import io.regionfs.archive.Workers;
+import io.regionfs.archive.snapshot.Workers;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

@@ -3,7 +3,7 @@ package io.regionfs.persist;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.archive.FileNames;
-import io.regionfs.archive.Workers;
+import io.regionfs.archive.snapshot.Workers;
 import io.regionfs.persist.ModelDirectory.Content;
 import io.regionfs.persist.ModelJob.Layout;
 import io.regionfs.testing.Rounds;

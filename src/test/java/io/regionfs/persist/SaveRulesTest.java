@@ -2,7 +2,7 @@ package io.regionfs.persist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.archive.Workers;
+import io.regionfs.archive.snapshot.Workers;
 import java.io.IOException;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;

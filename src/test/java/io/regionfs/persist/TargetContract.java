@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.Progress;
-import io.regionfs.archive.Workers;
+import io.regionfs.archive.snapshot.Workers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -1,5 +1,7 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
+import io.regionfs.archive.MountAttributes;
+import io.regionfs.archive.SavedFile;
 import io.regionfs.posix.FileStat;
 import java.io.IOException;
 import java.util.Optional;

@@ -1,5 +1,6 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
+import io.regionfs.archive.FileNames;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;

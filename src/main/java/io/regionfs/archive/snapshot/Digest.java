@@ -1,5 +1,7 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
+import io.regionfs.archive.Checksum;
+import io.regionfs.archive.Segment;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;

@@ -1,4 +1,4 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
 import io.regionfs.posix.NativeText;
 import java.io.IOException;

@@ -1,6 +1,13 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.archive.ArchivedFile;
+import io.regionfs.archive.Exclusions;
+import io.regionfs.archive.FileChangedException;
+import io.regionfs.archive.FileIdentity;
+import io.regionfs.archive.FileNames;
+import io.regionfs.archive.Progress;
+import io.regionfs.archive.StripedDirectories;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.NativeText;

@@ -1,8 +1,10 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.archive.Exclusions;
+import io.regionfs.archive.FileChangedException;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.testing.Rounds;

@@ -1,5 +1,6 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
+import io.regionfs.archive.MountAttributes;
 import io.regionfs.posix.SystemCallException;
 import io.regionfs.threads.DaemonThreads;
 import java.util.Collection;

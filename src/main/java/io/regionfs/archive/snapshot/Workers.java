@@ -1,4 +1,4 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;

@@ -1,5 +1,12 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
+import io.regionfs.archive.DeepPath;
+import io.regionfs.archive.Exclusions;
+import io.regionfs.archive.FileChangedException;
+import io.regionfs.archive.FileNames;
+import io.regionfs.archive.MountAttributes;
+import io.regionfs.archive.NameFinder;
+import io.regionfs.archive.Progress;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;

@@ -1,6 +1,10 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.archive.ArchivedFile;
+import io.regionfs.archive.FileChangedException;
+import io.regionfs.archive.FileIdentity;
+import io.regionfs.archive.SavedFile;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.SystemCallException;
