@@ -7,7 +7,7 @@ import io.regionfs.data.Origins;
 import io.regionfs.data.Regions;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;

@@ -3,7 +3,7 @@ package io.regionfs.cache;
 import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.Regions;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;

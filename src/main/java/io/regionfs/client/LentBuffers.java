@@ -2,8 +2,8 @@ package io.regionfs.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.CallerAccess;
-import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.NewInode;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;

@@ -2,10 +2,10 @@ package io.regionfs.client;
 
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.data.RemoteOptions;
-import io.regionfs.meta.CurrentReplicas;
-import io.regionfs.meta.MetadataClient;
-import io.regionfs.meta.MetadataClientOptions;
-import io.regionfs.meta.Replicas;
+import io.regionfs.meta.client.CurrentReplicas;
+import io.regionfs.meta.client.MetadataClient;
+import io.regionfs.meta.client.MetadataClientOptions;
+import io.regionfs.meta.client.Replicas;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.Environment;

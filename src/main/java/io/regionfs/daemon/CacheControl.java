@@ -7,7 +7,7 @@ import io.regionfs.archive.Exclusions;
 import io.regionfs.bucket.BucketAddress;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Messages;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;

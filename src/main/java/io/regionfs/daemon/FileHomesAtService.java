@@ -1,8 +1,8 @@
 package io.regionfs.daemon;
 
 import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.Membership;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.Membership;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;

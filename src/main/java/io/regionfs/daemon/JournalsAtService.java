@@ -1,7 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.delegation.JournalReplay;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Delegated;

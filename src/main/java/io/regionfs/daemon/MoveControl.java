@@ -4,7 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.MoveMessages;
 import io.regionfs.data.HostSurvey;
 import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;

@@ -5,7 +5,7 @@ import io.regionfs.data.HostSurvey;
 import io.regionfs.data.RemoteOptions;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.InodeList;

@@ -8,7 +8,7 @@ import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Messages;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.AbsentHolderException;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;

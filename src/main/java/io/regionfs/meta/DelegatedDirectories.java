@@ -173,7 +173,7 @@ public interface DelegatedDirectories {
   /** The node's lease has run out. It is going to join again. */
   void onLeaseLost();
 
-  /** As {@link MetadataClient#giveUpAfter}. */
+  /** As {@link io.regionfs.meta.client.MetadataClient#giveUpAfter}. */
   default void giveUpAfter(Duration limit) {}
 
   /** The node has joined again. Returns when the service knows all that was carried out here. */

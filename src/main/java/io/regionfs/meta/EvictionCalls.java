@@ -73,11 +73,11 @@ public final class EvictionCalls {
     opens.add(file);
   }
 
-  RecentOpens opens() {
+  public RecentOpens opens() {
     return opens;
   }
 
-  void renewed(RenewReply reply) {
+  public void renewed(RenewReply reply) {
     setActive(reply.hasEvictable());
     nextHome = new NodeId(reply.getEvictable().getNextHome());
     if (!active) {
@@ -86,12 +86,12 @@ public final class EvictionCalls {
   }
 
   /** For a reply that this node makes itself. */
-  Evictable lastTold() {
+  public Evictable lastTold() {
     return Evictable.newBuilder().setNextHome(nextHome.value()).build();
   }
 
   /** Takes the reply to a creation, or to an open for writing, that concerns these inodes. */
-  void learn(Reply reply, InodeId... inodes) {
+  public void learn(Reply reply, InodeId... inodes) {
     if (reply.hasEvictable()) {
       setActive(true);
       nextHome = new NodeId(reply.getEvictable().getNextHome());

@@ -27,7 +27,7 @@ public record Holding(Attributes file, boolean othersWrite, Logged logged, boole
         : "file " + file.inode() + " is written, but its size would be cached";
   }
 
-  static Holding of(Attributes file, FileRights rights) {
+  public static Holding of(Attributes file, FileRights rights) {
     Logged logged =
         switch (rights.getLogged()) {
           case LOGGED_NOTHING -> Logged.NOTHING;
@@ -38,12 +38,12 @@ public record Holding(Attributes file, boolean othersWrite, Logged logged, boole
     return new Holding(file, rights.getOthersWrite(), logged, rights.getMayCloseLate());
   }
 
-  Holding with(Attributes newer) {
+  public Holding with(Attributes newer) {
     return new Holding(newer, othersWrite, logged, mayCloseLate);
   }
 
   /** A file without a name ends with its last logged close, which recalls nothing first. */
-  boolean allowsOpen() {
+  public boolean allowsOpen() {
     return file.type() == FileType.FILE && file.links() > 0;
   }
 

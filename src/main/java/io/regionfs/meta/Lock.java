@@ -11,7 +11,7 @@ package io.regionfs.meta;
  * @param pid the process that asked, for display only; 0: a process of another node
  */
 public record Lock(long owner, boolean flock, boolean exclusive, long first, long last, int pid) {
-  boolean asksTheSame(Lock other) {
+  public boolean asksTheSame(Lock other) {
     return other.equals(new Lock(owner, flock, exclusive, first, last, other.pid));
   }
 }

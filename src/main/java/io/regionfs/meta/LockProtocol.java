@@ -21,7 +21,7 @@ public final class LockProtocol {
     return node.getIncarnation() + node.getLostLeases();
   }
 
-  static FileLock.Builder message(InodeId file, int node, Lock lock) {
+  public static FileLock.Builder message(InodeId file, int node, Lock lock) {
     return FileLock.newBuilder()
         .setInode(file.value())
         .setNode(node)
@@ -36,7 +36,7 @@ public final class LockProtocol {
   /**
    * @param self only its locks show their processes
    */
-  static Lock lock(FileLock message, int self) {
+  public static Lock lock(FileLock message, int self) {
     return new Lock(
         message.getOwner(),
         message.getFlock(),

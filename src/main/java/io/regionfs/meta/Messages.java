@@ -237,7 +237,7 @@ public final class Messages {
         instant(message.getCtime()));
   }
 
-  static SetAttributes setAttributes(InodeId inode, AttributeChange change) {
+  public static SetAttributes setAttributes(InodeId inode, AttributeChange change) {
     SetAttributes.Builder set = SetAttributes.newBuilder().setInode(inode.value());
     if (change.mode() != null) {
       set.setMode(change.mode());
@@ -289,7 +289,7 @@ public final class Messages {
     return time == null ? null : new AttributeChange.TimeChange(instant(time), isNow);
   }
 
-  static Caller caller(Credentials who) {
+  public static Caller caller(Credentials who) {
     UserNamespace namespace = who.namespace();
     boolean everywhere = namespace.equals(UserNamespace.FIRST);
     boolean nowhere = namespace.users().isEmpty();
@@ -339,7 +339,7 @@ public final class Messages {
             message.getOtherPrimariesList().stream().map(NodeId::new).toList());
   }
 
-  static Metadata.DirectoryPage page(io.regionfs.proto.DirectoryPage message) {
+  public static Metadata.DirectoryPage page(io.regionfs.proto.DirectoryPage message) {
     return new Metadata.DirectoryPage(
         message.getEntriesList().stream()
             .map(
@@ -355,7 +355,7 @@ public final class Messages {
         message.getNextCookie() == 0 ? Long.MAX_VALUE : message.getNextCookie());
   }
 
-  static ClusterNode node(NodeInfo message) {
+  public static ClusterNode node(NodeInfo message) {
     return new ClusterNode(
         new NodeId(message.getNode()),
         message.getName(),
@@ -390,14 +390,14 @@ public final class Messages {
     }
   }
 
-  static io.regionfs.proto.Exporter exporter(Exporter exporter) {
+  public static io.regionfs.proto.Exporter exporter(Exporter exporter) {
     return io.regionfs.proto.Exporter.newBuilder()
         .setPid(exporter.pid())
         .setStart(exporter.start())
         .build();
   }
 
-  static Export export(io.regionfs.proto.Export export) {
+  public static Export export(io.regionfs.proto.Export export) {
     return new Export(
         new InodeId(export.getInode()),
         new NodeId(export.getHome()),

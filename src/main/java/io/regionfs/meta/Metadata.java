@@ -455,7 +455,7 @@ public interface Metadata extends AutoCloseable {
    */
   record DirectoryPage(List<Entry> entries, boolean last, InodeId parent, long nextCookie) {
     /** The cookie after which the listing goes on; 0: it does not. */
-    long goesOnAfter() {
+    public long goesOnAfter() {
       return last || entries.isEmpty() ? 0 : entries.get(entries.size() - 1).cookie();
     }
   }

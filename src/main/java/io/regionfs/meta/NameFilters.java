@@ -32,7 +32,7 @@ public final class NameFilters {
   private final AtomicInteger names = new AtomicInteger();
 
   /** Guarded by its monitor. */
-  static final class Filter {
+  public static final class Filter {
     final Set<Integer> hashes = new HashSet<>();
 
     /** It has all names that still exist and have at most this cookie. */
@@ -44,12 +44,12 @@ public final class NameFilters {
     /** The {@link #gaps} before the latest question whose answer was complete. */
     long closedGaps;
 
-    synchronized int size() {
+    public synchronized int size() {
       return hashes.size();
     }
 
     /** Whether the name was in none of the states for which this filter was complete. */
-    synchronized boolean lacks(Name name) {
+    public synchronized boolean lacks(Name name) {
       return !hashes.contains(hash(name.bytes()));
     }
   }
@@ -57,7 +57,7 @@ public final class NameFilters {
   /**
    * @param names null unless it has all names of the state that the reply shows
    */
-  record Answer(Reply reply, @Nullable Filter names) {}
+  public record Answer(Reply reply, @Nullable Filter names) {}
 
   /** The hash in {@link NewNames}. */
   public static int hash(byte[] name) {
@@ -67,7 +67,7 @@ public final class NameFilters {
   }
 
   /** A call has found no such name. */
-  void onMissed(InodeId directory) {
+  public void onMissed(InodeId directory) {
     if (filters.size() >= MOST_DIRECTORIES) {
       clear();
     }
@@ -80,7 +80,7 @@ public final class NameFilters {
   }
 
   /** This node has seen the directory, or a part of it, without the new names. */
-  void onSeen(InodeId directory) {
+  public void onSeen(InodeId directory) {
     Filter filter = filters.get(directory);
     if (filter != null) {
       synchronized (filter) {
@@ -90,13 +90,13 @@ public final class NameFilters {
   }
 
   /** This node has seen a state of the directory for which that filter was complete. */
-  void onSeen(InodeId directory, @Nullable Filter complete) {
+  public void onSeen(InodeId directory, @Nullable Filter complete) {
     if (filters.get(directory) != complete) {
       onSeen(directory);
     }
   }
 
-  void onFound(InodeId directory, Name name) {
+  public void onFound(InodeId directory, Name name) {
     Filter filter = filters.get(directory);
     if (filter != null) {
       synchronized (filter) {
@@ -106,7 +106,7 @@ public final class NameFilters {
   }
 
   /** Sends the query for an inode's attributes. */
-  Answer ask(InodeId inode, Query.Builder query, Function<Query.Builder, Reply> service) {
+  public Answer ask(InodeId inode, Query.Builder query, Function<Query.Builder, Reply> service) {
     Filter filter = filters.get(inode);
     long gaps = 0;
     if (filter != null) {
@@ -135,7 +135,7 @@ public final class NameFilters {
   }
 
   /** See {@link Metadata#wasAbsent}. */
-  boolean wasAbsent(InodeId directory, Name name) {
+  public boolean wasAbsent(InodeId directory, Name name) {
     Filter filter = filters.get(directory);
     if (filter == null) {
       return false;

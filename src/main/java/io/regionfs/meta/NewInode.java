@@ -109,7 +109,7 @@ public final class NewInode {
   /**
    * @param opener {@link NodeId#NONE} unless the file is {@link #opened}
    */
-  Operation.Builder operation(NodeId opener) {
+  public Operation.Builder operation(NodeId opener) {
     if (exporter != null) {
       create.setExporter(Messages.exporter(exporter));
     }

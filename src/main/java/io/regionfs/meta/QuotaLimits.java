@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record QuotaLimits(
     @Nullable InodeId directory, int user, @Nullable Long maxFiles, @Nullable Long maxBytes) {
-  SetQuota message() {
+  public SetQuota message() {
     SetQuota.Builder message = SetQuota.newBuilder().setUser(user);
     if (directory != null) {
       message.setDirectory(directory.value());

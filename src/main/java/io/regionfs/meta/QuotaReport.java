@@ -34,7 +34,7 @@ public record QuotaReport(List<Use> quotas, List<String> unaware) {
       long bytes) {}
 
   /** Asks for one part after the other. */
-  static QuotaReport of(Function<QuotasQuery, QuotaList> service) {
+  public static QuotaReport of(Function<QuotasQuery, QuotaList> service) {
     List<Use> all = new ArrayList<>();
     QuotasQuery.Builder query = QuotasQuery.newBuilder();
     QuotaList part;

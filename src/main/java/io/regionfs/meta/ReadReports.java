@@ -14,7 +14,7 @@ import java.util.List;
 public final class ReadReports {
   private ReadReports() {}
 
-  static Operation.Builder of(List<Read> reads) {
+  public static Operation.Builder of(List<Read> reads) {
     CloseFiles.Builder report = CloseFiles.newBuilder();
     for (Read read : reads) {
       Close.Builder close =

@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
  * evict by them, and most opens make no call. They go with the next renewal, or with the answer to
  * the recall that comes before the file is evicted. Safe for use by many threads.
  */
-final class RecentOpens {
+public final class RecentOpens {
   /** Further files keep their place in the order until there is room here again. */
   private static final int MOST = 200_000;
 
@@ -41,11 +41,11 @@ final class RecentOpens {
     }
   }
 
-  List<RecentOpen> takeSome() {
+  public List<RecentOpen> takeSome() {
     return take(files.keySet().stream().limit(MOST_PER_RENEWAL).toList());
   }
 
-  List<RecentOpen> take(List<InodeId> wanted) {
+  public List<RecentOpen> take(List<InodeId> wanted) {
     List<RecentOpen> taken = new ArrayList<>();
     long now = environment.nanos();
     for (InodeId file : wanted) {

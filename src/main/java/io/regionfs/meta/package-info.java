@@ -1,8 +1,9 @@
 /**
- * The contract of the metadata service and its client.
+ * The contract of the metadata service: its interface, its messages and the descriptions of its
+ * commands. {@code client} implements the interface.
  *
- * <p>Invariant: the client repeats a command with an unknown outcome under the same number, until
- * it knows the outcome.
+ * <p>Invariant: nodes, the leader and the state machine take what a command is about from the same
+ * {@link io.regionfs.meta.Description}.
  */
 @NullMarked
 package io.regionfs.meta;

@@ -1,7 +1,7 @@
 package io.regionfs.monitor;
 
 import io.regionfs.admin.CacheUse;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.proto.Activity;
 import io.regionfs.proto.CacheCounts;

@@ -1,7 +1,7 @@
 package io.regionfs.monitor;
 
 import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.BlockedPaths;

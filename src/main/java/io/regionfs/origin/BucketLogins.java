@@ -8,7 +8,7 @@ import io.regionfs.bucket.AccessKeys;
 import io.regionfs.bucket.BucketAddress;
 import io.regionfs.bucket.Endpoint;
 import io.regionfs.bucket.ReadableBucket;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;

@@ -3,7 +3,7 @@ package io.regionfs.origin;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.data.ReadSink;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;

@@ -46,6 +46,6 @@ public interface FileHomes {
    */
   long lease();
 
-  /** As {@link io.regionfs.meta.Membership#watch}. */
+  /** As {@link io.regionfs.meta.client.Membership#watch}. */
   void watch(Runnable task);
 }

@@ -7,9 +7,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.dataserver.HomeHandler;
-import io.regionfs.meta.Membership;
-import io.regionfs.meta.MetadataClient;
-import io.regionfs.meta.MetadataClientOptions;
+import io.regionfs.meta.client.Membership;
+import io.regionfs.meta.client.MetadataClient;
+import io.regionfs.meta.client.MetadataClientOptions;
 import io.regionfs.metaserver.LocalLog;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.metaserver.MetadataService;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.client.Transports;
 import io.regionfs.meta.Metadata;
-import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.NewInode;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;

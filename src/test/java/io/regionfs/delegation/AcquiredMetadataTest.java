@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.JournalBackups;
-import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataContract;
 import io.regionfs.meta.NewInode;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;

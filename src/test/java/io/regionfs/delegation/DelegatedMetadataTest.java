@@ -1,8 +1,8 @@
 package io.regionfs.delegation;
 
 import io.regionfs.meta.JournalBackups;
-import io.regionfs.meta.MetadataClient;
 import io.regionfs.meta.MetadataContract;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.rpc.RpcTransport;

@@ -8,7 +8,7 @@ import io.regionfs.data.RemoteOptions;
 import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.dataserver.HomeHandler;
-import io.regionfs.meta.Membership;
+import io.regionfs.meta.client.Membership;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.rpc.RpcServer;

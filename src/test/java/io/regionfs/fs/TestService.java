@@ -1,9 +1,9 @@
 package io.regionfs.fs;
 
-import io.regionfs.meta.Membership;
 import io.regionfs.meta.Metadata;
-import io.regionfs.meta.MetadataClient;
-import io.regionfs.meta.MetadataClientOptions;
+import io.regionfs.meta.client.Membership;
+import io.regionfs.meta.client.MetadataClient;
+import io.regionfs.meta.client.MetadataClientOptions;
 import io.regionfs.metaserver.LocalLog;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.metaserver.MetadataService;

@@ -7,6 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.regionfs.meta.client.Membership;
+import io.regionfs.meta.client.MetadataClient;
+import io.regionfs.meta.client.MetadataClientOptions;
+import io.regionfs.meta.client.RecallHandler;
 import io.regionfs.metaserver.LocalLog;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.metaserver.MetadataService;

@@ -1,8 +1,8 @@
 package io.regionfs.metaserver;
 
 import io.regionfs.client.Addresses;
-import io.regionfs.meta.MetadataClient;
-import io.regionfs.meta.MetadataClientOptions;
+import io.regionfs.meta.client.MetadataClient;
+import io.regionfs.meta.client.MetadataClientOptions;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.rpc.RpcClient;

@@ -2,10 +2,10 @@ package io.regionfs.metaserver;
 
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.regionfs.meta.Metadata;
-import io.regionfs.meta.MetadataClient;
-import io.regionfs.meta.MetadataClientOptions;
 import io.regionfs.meta.NewInode;
 import io.regionfs.meta.Requester;
+import io.regionfs.meta.client.MetadataClient;
+import io.regionfs.meta.client.MetadataClientOptions;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Caller;

@@ -3,7 +3,7 @@ package io.regionfs.cli.meta;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.MetadataClient;
+import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.UserInput;
 import java.io.IOException;
 import java.nio.file.Path;
