@@ -1,10 +1,10 @@
 package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.data.MemoryBatch;
-import io.regionfs.data.MemoryPath;
-import io.regionfs.data.OpenMemory;
-import io.regionfs.data.RemoteMemory;
+import io.regionfs.data.remote.MemoryBatch;
+import io.regionfs.data.remote.MemoryPath;
+import io.regionfs.data.remote.OpenMemory;
+import io.regionfs.data.remote.RemoteMemory;
 import io.regionfs.model.FsException;
 import io.regionfs.structures.ChangePolling;
 import io.regionfs.structures.XxHash64;

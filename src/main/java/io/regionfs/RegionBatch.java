@@ -1,8 +1,8 @@
 package io.regionfs;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import io.regionfs.data.MemoryBatch;
-import io.regionfs.data.RemoteMemory;
+import io.regionfs.data.remote.MemoryBatch;
+import io.regionfs.data.remote.RemoteMemory;
 import io.regionfs.model.FsException;
 import java.io.IOException;
 import java.lang.ref.Reference;

@@ -6,7 +6,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import com.sun.management.ThreadMXBean;
 import io.regionfs.client.ClientOptions;
 import io.regionfs.client.ClusterClient;
-import io.regionfs.data.OpenMemory;
+import io.regionfs.data.remote.OpenMemory;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;

@@ -1,10 +1,10 @@
 package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.data.OpenMemory;
 import io.regionfs.data.RemoteHost;
-import io.regionfs.data.RemoteOptions;
-import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.homes.RemoteOptions;
+import io.regionfs.data.remote.OpenMemory;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.verbs.Atomics;

@@ -5,7 +5,7 @@ import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.cache.disk.DiskCache;
 import io.regionfs.data.Origins;
 import io.regionfs.data.Regions;
-import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;

@@ -2,7 +2,7 @@ package io.regionfs.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.cache.copies.CachedCopy;
-import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;

@@ -2,8 +2,8 @@ package io.regionfs.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.auth.ClusterSecret;
-import io.regionfs.data.ClusterRegions;
-import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.parts.ClusterRegions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.fs.Coherence;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.FsOptions;

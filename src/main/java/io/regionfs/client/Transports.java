@@ -1,7 +1,7 @@
 package io.regionfs.client;
 
 import io.regionfs.auth.ClusterSecret;
-import io.regionfs.data.RemoteOptions;
+import io.regionfs.data.homes.RemoteOptions;
 import io.regionfs.meta.client.CurrentReplicas;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.meta.client.MetadataClientOptions;

@@ -18,7 +18,7 @@ import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Credentials;
 import io.regionfs.monitor.ActivityReport;

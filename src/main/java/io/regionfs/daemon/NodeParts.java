@@ -6,7 +6,7 @@ import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.client.Session;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.data.RemoteTraffic;
+import io.regionfs.data.homes.RemoteTraffic;
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fuse.FuseMount;

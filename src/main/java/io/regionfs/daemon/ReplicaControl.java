@@ -2,8 +2,8 @@ package io.regionfs.daemon;
 
 import io.regionfs.admin.ReplicaMessages;
 import io.regionfs.data.HostSurvey;
-import io.regionfs.data.RemoteOptions;
-import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.homes.RemoteOptions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.FsException;

@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
  */
 public record AppendQuery(long id, long ageNanos, boolean elsewhere, boolean inherited) {
   /** Less than the time from a home's last answer to the end of its lease. */
-  static final long SAME_HOME_NANOS = TimeUnit.SECONDS.toNanos(5);
+  public static final long SAME_HOME_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   public static AppendQuery of(FindAppend message) {
     return message.getAgeNanos() > 0
@@ -21,7 +21,7 @@ public record AppendQuery(long id, long ageNanos, boolean elsewhere, boolean inh
             message.getId(), message.getOwnAgeNanos(), message.getTriedElsewhere(), false);
   }
 
-  FindAppend message() {
+  public FindAppend message() {
     FindAppend.Builder message = FindAppend.newBuilder().setId(id);
     return inherited
         ? message.setAgeNanos(ageNanos).setLayoutChanged(elsewhere).build()

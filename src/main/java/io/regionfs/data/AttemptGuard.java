@@ -25,7 +25,7 @@ public final class AttemptGuard {
   }
 
   /** As {@link #run}, but a check that this thread has already is made too. */
-  static void runAlso(Runnable check, Runnable operation) {
+  public static void runAlso(Runnable check, Runnable operation) {
     Runnable outer = CHECK.get();
     CHECK.set(
         () -> {
@@ -48,7 +48,7 @@ public final class AttemptGuard {
   }
 
   /** Whether this thread's operation depends on a right, such as a lock. */
-  static boolean isSet() {
+  public static boolean isSet() {
     return CHECK.get() != null;
   }
 

@@ -8,12 +8,12 @@ import io.regionfs.verbs.RegisteredMemory;
 import java.io.IOException;
 
 /** Memory that is registered for one batch, within the process's share for such turns. */
-final class BufferTurn implements AutoCloseable {
+public final class BufferTurn implements AutoCloseable {
   private final Fabric fabric;
   private final RegisteredMemory memory;
 
   /** Memory that is not registered between its transfers. */
-  record Unregistered(Fabric fabric, long address, long bytes) {
+  public record Unregistered(Fabric fabric, long address, long bytes) {
     /**
      * The caller makes no call to another host before it closes the result, because that host may
      * need a turn of its own to answer.
@@ -21,7 +21,7 @@ final class BufferTurn implements AutoCloseable {
      * @throws FsException ENOMEM if the device refuses
      */
     @SuppressWarnings("MustBeClosedChecker") // the turn closes it
-    BufferTurn awaitTurn() throws InterruptedException {
+    public BufferTurn awaitTurn() throws InterruptedException {
       try {
         return new BufferTurn(
             fabric,
@@ -39,11 +39,11 @@ final class BufferTurn implements AutoCloseable {
     this.memory = memory;
   }
 
-  boolean isOf(Unregistered buffer) {
+  public boolean isOf(Unregistered buffer) {
     return memory.address() == buffer.address();
   }
 
-  int key() {
+  public int key() {
     return memory.localKey();
   }
 

@@ -27,7 +27,7 @@ public record Cards(long address, int key) {
   public static final int BYTES = (at(Region.MAX_SIZE - 1) + Long.BYTES) & -Long.BYTES;
 
   /** A longer write sets {@link #ANY} instead. */
-  static final int MOST_AT_ONCE = 4096;
+  public static final int MOST_AT_ONCE = 4096;
 
   /** The card of a byte of the region. */
   public static int at(long offset) {

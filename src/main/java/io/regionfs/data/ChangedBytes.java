@@ -46,7 +46,7 @@ public final class ChangedBytes {
   }
 
   /** What there is of a range. The positions stay the same. */
-  ChangedBytes within(int from, int to) {
+  public ChangedBytes within(int from, int to) {
     int start = nextChanged(from);
     if (start >= Math.min(to, last)) {
       return whole(0);
@@ -68,7 +68,7 @@ public final class ChangedBytes {
    *
    * @param offset of the pages in the file
    */
-  List<ChangedBytes> stretches(long offset) {
+  public List<ChangedBytes> stretches(long offset) {
     if (mask == null) {
       return List.of(this);
     }
@@ -91,7 +91,7 @@ public final class ChangedBytes {
     return mask != null;
   }
 
-  boolean hasMoreRunsThan(long count) {
+  public boolean hasMoreRunsThan(long count) {
     int start = first;
     for (long run = 0; run < count && start < last; run++) {
       start = nextChanged(runEnd(start));
@@ -127,7 +127,7 @@ public final class ChangedBytes {
     return mask == null ? last : first + mask.nextClearBit(position - first);
   }
 
-  int lastRunStart() {
+  public int lastRunStart() {
     return mask == null ? first : first + mask.previousClearBit(last - first - 1) + 1;
   }
 
@@ -137,7 +137,7 @@ public final class ChangedBytes {
   }
 
   /** A bit for each byte from {@link #first} on. Empty if there is no gap. */
-  byte[] maskBytes() {
+  public byte[] maskBytes() {
     return mask == null ? new byte[0] : mask.toByteArray();
   }
 

@@ -63,7 +63,7 @@ public record Changes(List<Long> version, @Nullable List<Range> ranges) {
   }
 
   /** Those of a file of several parts. */
-  static Changes sum(List<Changes> parts) {
+  public static Changes sum(List<Changes> parts) {
     List<Long> version = new ArrayList<>();
     List<Range> ranges = new ArrayList<>();
     boolean known = true;

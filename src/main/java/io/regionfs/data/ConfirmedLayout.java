@@ -56,7 +56,7 @@ public final class ConfirmedLayout {
    * Each attempt of the operation fails if a primary of this layout has been replaced, or the file
    * is written.
    */
-  <T> T whileValid(Layout layout, Supplier<T> operation) {
+  public <T> T whileValid(Layout layout, Supplier<T> operation) {
     List<T> result = new ArrayList<>(1);
     AttemptGuard.runAlso(
         () -> {

@@ -10,9 +10,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
 /** Does something at several hosts at the same time. */
-final class FanOut {
+public final class FanOut {
   /** For the transfer of less, it takes longer to wake another thread. */
-  static final int LEAST_BYTES = 256 << 10;
+  public static final int LEAST_BYTES = 256 << 10;
 
   private FanOut() {}
 
@@ -22,7 +22,7 @@ final class FanOut {
    *
    * @throws RuntimeException that of one which has failed
    */
-  static void run(Environment environment, List<Runnable> works) {
+  public static void run(Environment environment, List<Runnable> works) {
     Workers others = new Workers(environment, "stripes", works.size());
     List<CompletableFuture<Void>> results = new ArrayList<>();
     try {

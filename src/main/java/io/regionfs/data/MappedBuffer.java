@@ -19,12 +19,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MappedBuffer implements TransferBuffer {
   /** Registered memory of this host. */
-  record Local(long address, int key, BufferTurn.@Nullable Unregistered unregistered) {
-    Local(long address, int key) {
+  public record Local(long address, int key, BufferTurn.@Nullable Unregistered unregistered) {
+    public Local(long address, int key) {
       this(address, key, null);
     }
 
-    Local plus(long bytes) {
+    public Local plus(long bytes) {
       return new Local(address + bytes, key, unregistered);
     }
   }
@@ -58,7 +58,7 @@ public final class MappedBuffer implements TransferBuffer {
    * {@linkplain BufferTurn during its transfers}. ENOMEM.
    */
   @SuppressWarnings("MustBeClosedChecker") // the caller closes it
-  static MappedBuffer forTransfers(Fabric fabric, int bytes) {
+  public static MappedBuffer forTransfers(Fabric fabric, int bytes) {
     long mapped = wholePages(bytes);
     LockedMemory locked = fabric.lockedMemory();
     long first = map(mapped);
@@ -137,7 +137,7 @@ public final class MappedBuffer implements TransferBuffer {
    * Returns the buffer as one that can be transferred. {@link Regions#newBuffer} makes such
    * buffers.
    */
-  static MappedBuffer of(TransferBuffer buffer) {
+  public static MappedBuffer of(TransferBuffer buffer) {
     if (buffer instanceof MappedBuffer mapped) {
       return mapped;
     }
@@ -145,7 +145,7 @@ public final class MappedBuffer implements TransferBuffer {
   }
 
   /** Where a range of a buffer begins. The range has to lie within the buffer. */
-  static Local local(TransferBuffer source, int position, int length) {
+  public static Local local(TransferBuffer source, int position, int length) {
     MappedBuffer buffer = of(source);
     if (position < 0 || length < 0 || position > buffer.capacity() - length) {
       throw new IllegalArgumentException(
@@ -165,16 +165,16 @@ public final class MappedBuffer implements TransferBuffer {
   }
 
   /** The rest of the buffer from a position on. Closing it does nothing. */
-  MappedBuffer from(int position) {
+  public MappedBuffer from(int position) {
     return new MappedBuffer(at(position), capacity - position, () -> {});
   }
 
-  Local at(int position) {
+  public Local at(int position) {
     return start.plus(position);
   }
 
   /** Memory that somebody else has registered. Closing the result does nothing. */
-  static MappedBuffer lent(long address, int capacity, int key) {
+  public static MappedBuffer lent(long address, int capacity, int key) {
     return new MappedBuffer(new Local(address, key), capacity, () -> {});
   }
 

@@ -12,8 +12,8 @@ public final class PartWrite {
   private final long origin;
 
   /** Bytes in sequence that belong to one part. */
-  record Piece(int part, long offset, int length) {
-    long end() {
+  public record Piece(int part, long offset, int length) {
+    public long end() {
       return offset + length;
     }
   }
@@ -27,43 +27,43 @@ public final class PartWrite {
    * @param pieces at least one, in ascending order
    * @param origin the offset in the file that position 0 of the source stands for
    */
-  PartWrite(Layout layout, List<Piece> pieces, TransferBuffer source, long origin) {
+  public PartWrite(Layout layout, List<Piece> pieces, TransferBuffer source, long origin) {
     this.layout = layout;
     this.pieces = pieces;
     this.source = source;
     this.origin = origin;
   }
 
-  Layout layout() {
+  public Layout layout() {
     return layout;
   }
 
-  List<Piece> pieces() {
+  public List<Piece> pieces() {
     return pieces;
   }
 
-  int part() {
+  public int part() {
     return pieces.get(0).part();
   }
 
-  long offset() {
+  public long offset() {
     return pieces.get(0).offset();
   }
 
-  long end() {
+  public long end() {
     return pieces.get(pieces.size() - 1).end();
   }
 
-  int bytes() {
+  public int bytes() {
     return pieces.stream().mapToInt(Piece::length).sum();
   }
 
   /** Whether the part has no byte between that offset and the first piece. */
-  boolean follows(long offset) {
+  public boolean follows(long offset) {
     return layout.nextOffsetIn(part(), offset) == offset();
   }
 
-  Local local(Piece piece) {
+  public Local local(Piece piece) {
     return MappedBuffer.local(source, (int) (piece.offset() - origin), piece.length());
   }
 

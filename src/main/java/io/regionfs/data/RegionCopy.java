@@ -62,7 +62,7 @@ public final class RegionCopy {
   }
 
   /** Copies a range that lies within the source to the same offset. Fails unless it is complete. */
-  void copyAll(long from, long to) {
+  public void copyAll(long from, long to) {
     for (long at = from; at < to; ) {
       int length = (int) Math.min(to - at, buffer.capacity());
       if (copyPiece(at, at, length) < length) {

@@ -64,7 +64,7 @@ public final class Slot {
    * The size word is not known. In practice no size word has all bits set: it would belong to a
    * direct region of the largest size, in the last epoch.
    */
-  static final long UNKNOWN = -1;
+  public static final long UNKNOWN = -1;
 
   private static final long NANOS_PER_SECOND = 1_000_000_000L;
   private static final int STATE_BITS = 8;
@@ -109,7 +109,7 @@ public final class Slot {
   }
 
   /** Whether only the home can tell if the region reaches {@code end}. */
-  static boolean mayGoOn(long word, long end) {
+  public static boolean mayGoOn(long word, long end) {
     return isDirect(word) && sizeOf(word) < end;
   }
 

@@ -1,5 +1,7 @@
 /**
- * Reads and writes regions, wherever their home is.
+ * The interfaces to regions, wherever their home is, and the layouts of the memory that hosts
+ * share. {@code parts} follows the layout of a file, and {@code remote} reaches other hosts over
+ * the connections of {@code homes}.
  *
  * <p>Invariant: a read or write returns normally only if it took effect as a whole at the region's
  * home.

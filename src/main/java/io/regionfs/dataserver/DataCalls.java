@@ -9,7 +9,7 @@ import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.PageDigest;
 import io.regionfs.data.PageRuns;
 import io.regionfs.data.Regions;
-import io.regionfs.data.WriteLeases;
+import io.regionfs.data.remote.WriteLeases;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Block;

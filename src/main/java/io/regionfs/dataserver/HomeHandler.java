@@ -3,7 +3,7 @@ package io.regionfs.dataserver;
 import io.regionfs.cache.CacheCalls;
 import io.regionfs.data.CallerAccess;
 import io.regionfs.data.Regions;
-import io.regionfs.data.WriteLeases;
+import io.regionfs.data.remote.WriteLeases;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;

@@ -10,7 +10,7 @@ import io.prometheus.metrics.model.snapshots.HistogramSnapshot;
 import io.prometheus.metrics.model.snapshots.HistogramSnapshot.HistogramDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.regionfs.data.ByteCounts;
-import io.regionfs.data.RemoteTraffic;
+import io.regionfs.data.homes.RemoteTraffic;
 import io.regionfs.fuse.FuseMount;
 import io.regionfs.fuse.activity.Latencies;
 import io.regionfs.fuse.activity.RequestCounts;

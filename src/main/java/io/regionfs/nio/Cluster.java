@@ -1,7 +1,7 @@
 package io.regionfs.nio;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.data.OpenMemory;
+import io.regionfs.data.remote.OpenMemory;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;

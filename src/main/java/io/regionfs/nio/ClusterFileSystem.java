@@ -1,7 +1,7 @@
 package io.regionfs.nio;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.data.OpenMemory;
+import io.regionfs.data.remote.OpenMemory;
 import io.regionfs.fs.OpenDirectory;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
@@ -99,7 +99,7 @@ final class ClusterFileSystem extends FileSystem {
     return keep(new ClusterFileChannel(this, path, mode, file, interruptible));
   }
 
-  /** See {@link io.regionfs.data.MemoryPath}. */
+  /** See {@link io.regionfs.data.remote.MemoryPath}. */
   @MustBeClosed
   @SuppressWarnings("MustBeClosedChecker") // the caller closes it
   OpenMemory openMemory(ClusterPath path, OpenMode mode) throws IOException {
@@ -126,7 +126,7 @@ final class ClusterFileSystem extends FileSystem {
     }
   }
 
-  /** See {@link io.regionfs.data.MemoryPath}. */
+  /** See {@link io.regionfs.data.remote.MemoryPath}. */
   @MustBeClosed
   @SuppressWarnings("MustBeClosedChecker") // the caller closes it
   Closeable lend(ClusterPath path, ByteBuffer memory) throws IOException {

@@ -1,8 +1,8 @@
 package io.regionfs.nio;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.data.MemoryPath;
-import io.regionfs.data.OpenMemory;
+import io.regionfs.data.remote.MemoryPath;
+import io.regionfs.data.remote.OpenMemory;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.URI;

@@ -2,8 +2,8 @@ package io.regionfs.replication;
 
 import io.regionfs.data.HostSurvey;
 import io.regionfs.data.IdleBuffers;
-import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;

@@ -1,7 +1,7 @@
 package io.regionfs.replication;
 
 import io.regionfs.data.Region;
-import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.meta.JournalBackups;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Attributes;

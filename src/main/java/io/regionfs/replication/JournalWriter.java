@@ -1,8 +1,8 @@
 package io.regionfs.replication;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.data.RemoteRegions;
-import io.regionfs.data.RemoteRing;
+import io.regionfs.data.remote.RemoteRegions;
+import io.regionfs.data.remote.RemoteRing;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.HomeCall;

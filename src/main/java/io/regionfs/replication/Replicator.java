@@ -2,8 +2,8 @@ package io.regionfs.replication;
 
 import static io.regionfs.replication.BackgroundWork.logged;
 
-import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.Slot;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;

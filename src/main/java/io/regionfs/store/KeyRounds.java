@@ -1,7 +1,7 @@
 package io.regionfs.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.data.KnownRound;
+import io.regionfs.data.homes.KnownRound;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.KernelPage;

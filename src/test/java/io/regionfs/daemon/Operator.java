@@ -7,7 +7,7 @@ import io.regionfs.admin.MoveMessages;
 import io.regionfs.admin.QuotaMessages;
 import io.regionfs.admin.ReplicaMessages;
 import io.regionfs.client.Transports;
-import io.regionfs.data.RemoteRegions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;

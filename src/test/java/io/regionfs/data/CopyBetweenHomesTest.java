@@ -2,6 +2,8 @@ package io.regionfs.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.homes.RemoteOptions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.verbs.Atomics;

@@ -5,6 +5,7 @@ import static io.regionfs.data.SimulatedHomes.THREE;
 import static io.regionfs.data.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;

@@ -4,6 +4,8 @@ import static io.regionfs.data.SimulatedHomes.ONE;
 import static io.regionfs.data.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.remote.MemoryBatch;
+import io.regionfs.data.remote.RemoteMemory;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;

@@ -6,15 +6,15 @@ import java.util.Random;
 
 /** Reads and writes regions as arrays, through a transfer buffer of 8 MiB. For one thread. */
 @SuppressWarnings("MustBeClosedChecker")
-final class RegionBytes implements AutoCloseable {
+public final class RegionBytes implements AutoCloseable {
   private final TransferBuffer buffer;
 
-  RegionBytes(Regions regions) {
+  public RegionBytes(Regions regions) {
     buffer = regions.newBuffer(8 << 20);
   }
 
   /** Bytes without a zero among them, so that a hole is never taken for data. */
-  static byte[] pattern(int length, long seed) {
+  public static byte[] pattern(int length, long seed) {
     byte[] data = new byte[length];
     new Random(seed).nextBytes(data);
     for (int i = 0; i < length; i++) {
@@ -25,7 +25,7 @@ final class RegionBytes implements AutoCloseable {
     return data;
   }
 
-  byte[] read(Region region, long offset, int length) {
+  public byte[] read(Region region, long offset, int length) {
     byte[][] result = new byte[1][];
     region.read(
         offset,
@@ -45,7 +45,7 @@ final class RegionBytes implements AutoCloseable {
   }
 
   /** Puts the data at an odd place of the buffer: nothing promises alignment. */
-  void write(Region region, long offset, byte[] data) {
+  public void write(Region region, long offset, byte[] data) {
     region.write(offset, buffer, fill(data), data.length);
   }
 
@@ -54,7 +54,7 @@ final class RegionBytes implements AutoCloseable {
    *
    * @param bounds where each part begins and ends
    */
-  void overwrite(Region region, long offset, byte[] data, int... bounds) {
+  public void overwrite(Region region, long offset, byte[] data, int... bounds) {
     BitSet changed = new BitSet();
     for (int i = 0; i < bounds.length; i += 2) {
       changed.set(bounds[i], bounds[i + 1]);
@@ -62,11 +62,11 @@ final class RegionBytes implements AutoCloseable {
     region.overwrite(offset, buffer, fill(data), ChangedBytes.of(changed));
   }
 
-  long append(Region region, byte[] data) {
+  public long append(Region region, byte[] data) {
     return region.append(buffer, fill(data), data.length);
   }
 
-  long append(Region region, byte[] data, long id) {
+  public long append(Region region, byte[] data, long id) {
     return region.append(buffer, fill(data), data.length, id);
   }
 

@@ -59,7 +59,7 @@ public abstract class RegionContract {
   }
 
   @AfterEach
-  void closeRegions() {
+  public void closeRegions() {
     if (started) {
       bytes.close();
       regions.close();

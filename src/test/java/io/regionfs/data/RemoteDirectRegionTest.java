@@ -2,6 +2,8 @@ package io.regionfs.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.homes.RemoteOptions;
+import io.regionfs.data.remote.RemoteRegionsFixture;
 import io.regionfs.model.InodeId;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceUnderTest;
@@ -62,7 +64,7 @@ class RemoteDirectRegionTest {
     }
 
     @Override
-    Regions regions(RemoteHost host) {
+    public Regions regions(RemoteHost host) {
       return new DirectRegions(host.memory(), super.regions(host));
     }
 

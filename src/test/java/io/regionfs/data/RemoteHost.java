@@ -1,5 +1,7 @@
 package io.regionfs.data;
 
+import io.regionfs.data.homes.RemoteOptions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
@@ -42,7 +44,7 @@ public final class RemoteHost implements AutoCloseable {
   private final NodeId id;
   private final @Nullable Regions others;
   private final DeviceUnderTest device;
-  final Fabric homeFabric;
+  public final Fabric homeFabric;
   public final Fabric borrowerFabric;
   final RpcTransport transport = new LocalTransport();
   private final Path directory;

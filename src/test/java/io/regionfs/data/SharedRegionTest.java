@@ -2,6 +2,7 @@ package io.regionfs.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.homes.RemoteOptions;
 import io.regionfs.model.InodeId;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceLimits;

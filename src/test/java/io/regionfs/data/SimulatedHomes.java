@@ -3,6 +3,8 @@ package io.regionfs.data;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.client.Transports;
+import io.regionfs.data.parts.ClusterRegions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.NewInode;
 import io.regionfs.meta.client.MetadataClient;
@@ -38,30 +40,30 @@ import java.util.stream.IntStream;
 
 /** The steps of tests that use the regions of a {@link SimulatedCluster}, below its filesystems. */
 @SuppressWarnings("MustBeClosedChecker") // the cluster closes all
-final class SimulatedHomes implements AutoCloseable {
+public final class SimulatedHomes implements AutoCloseable {
 
-  static final long MEMORY_BYTES = 64 << 20;
-  static final NodeId ONE = new NodeId(1);
-  static final NodeId TWO = new NodeId(2);
-  static final NodeId THREE = new NodeId(3);
+  public static final long MEMORY_BYTES = 64 << 20;
+  public static final NodeId ONE = new NodeId(1);
+  public static final NodeId TWO = new NodeId(2);
+  public static final NodeId THREE = new NodeId(3);
   static final NodeId FOUR = new NodeId(4);
 
   /**
    * A program that lends no memory. Its {@code regions} follow layouts, {@code remote} does not.
    */
-  record Outsider(
+  public record Outsider(
       Transports transports,
       MetadataClient metadata,
       RemoteRegions remote,
       ClusterRegions regions) {}
 
-  final SimulatedCluster cluster;
-  final Network network;
-  final Outsider outsider;
+  public final SimulatedCluster cluster;
+  public final Network network;
+  public final Outsider outsider;
 
   private int files;
 
-  SimulatedHomes(int hosts) throws IOException {
+  public SimulatedHomes(int hosts) throws IOException {
     this(hosts, new SimulatedCluster(SimulatedCluster.SEED));
   }
 
@@ -88,12 +90,12 @@ final class SimulatedHomes implements AutoCloseable {
         own, metadata, remote, new ClusterRegions(own.environment(), remote, metadata));
   }
 
-  NodeHost host(NodeId id) {
+  public NodeHost host(NodeId id) {
     return cluster.host(id);
   }
 
   /** The regions as the programs of a node see them. */
-  Regions regionsAt(NodeId id) {
+  public Regions regionsAt(NodeId id) {
     return host(id).node().core().home().regions();
   }
 
@@ -102,16 +104,16 @@ final class SimulatedHomes implements AutoCloseable {
   }
 
   /** How many calls of a kind a node has had. */
-  long calls(NodeId id, String kind) {
+  public long calls(NodeId id, String kind) {
     return host(id).node().core().home().calls().callCounts().getOrDefault(kind, 0L);
   }
 
-  long usedBytes(NodeId id) {
+  public long usedBytes(NodeId id) {
     return host(id).lent().usedBytes();
   }
 
   /** Creates a file that its home has open for writing. It has no regions yet. */
-  InodeId declare(Layout layout) {
+  public InodeId declare(Layout layout) {
     Name name = Name.of("file" + ++files);
     NewInode file =
         new NewInode(InodeId.ROOT, name, FileType.FILE, 0666, new Caller(0, 0, 0))
@@ -132,12 +134,12 @@ final class SimulatedHomes implements AutoCloseable {
   }
 
   /** Makes a file at ONE that so many hosts have. */
-  InodeId make(int replicas) {
+  public InodeId make(int replicas) {
     return make(Layout.plain(ONE).withWanted(replicas));
   }
 
   /** Makes a file with its regions and their backups. */
-  InodeId make(Layout layout) {
+  public InodeId make(Layout layout) {
     InodeId inode = declare(layout);
     outsider.regions.open(inode, layout(inode), true).close();
     if (layout.wanted() > 1) {
@@ -147,14 +149,14 @@ final class SimulatedHomes implements AutoCloseable {
   }
 
   /** Another file takes the rest of a host's memory. */
-  void leaveFree(NodeId id, long bytes) {
+  public void leaveFree(NodeId id, long bytes) {
     try (Region ballast = outsider.remote.open(declare(Layout.plain(id)), id, true)) {
       ballast.allocate(FallocateMode.ALLOCATE, 0, MEMORY_BYTES - usedBytes(id) - bytes);
     }
   }
 
   /** Waits until all know how much memory each running host has left. */
-  void awaitFigures() {
+  public void awaitFigures() {
     for (NodeHost host : cluster.running()) {
       cluster.eventually(
           () ->
@@ -168,7 +170,7 @@ final class SimulatedHomes implements AutoCloseable {
     cluster.pass(Metadata.RECENT_NODES.multipliedBy(2));
   }
 
-  Layout layout(InodeId inode) {
+  public Layout layout(InodeId inode) {
     return outsider.metadata.attributes(inode).layout();
   }
 
@@ -178,7 +180,7 @@ final class SimulatedHomes implements AutoCloseable {
     return layout(inode).home();
   }
 
-  Reply call(NodeId host, HomeCall.Builder call) {
+  public Reply call(NodeId host, HomeCall.Builder call) {
     try (RpcClient client =
         outsider.transports.calls().client(outsider.metadata.node(host).rpc())) {
       Request request = Request.newBuilder().setClientId(1).setHome(call).build();
@@ -193,7 +195,7 @@ final class SimulatedHomes implements AutoCloseable {
   }
 
   /** Moves any copy of a file. Returns why it did not move, or an empty text. */
-  String move(InodeId inode, NodeId from, NodeId to) {
+  public String move(InodeId inode, NodeId from, NodeId to) {
     long ticket = cluster.environment().random().nextLong();
     TakeOver ask = TakeOver.newBuilder().setFrom(from.value()).setTicket(ticket).build();
     while (true) {
@@ -206,7 +208,7 @@ final class SimulatedHomes implements AutoCloseable {
   }
 
   /** Waits until each part of a file has all its backups, and compares them. */
-  void assertCopiesAreEqual(InodeId inode) {
+  public void assertCopiesAreEqual(InodeId inode) {
     int backups = layout(inode).wanted() - 1;
     cluster.eventually(
         () ->
@@ -218,7 +220,7 @@ final class SimulatedHomes implements AutoCloseable {
     assertCopiesAreEqualNow(inode);
   }
 
-  void assertCopiesAreEqualNow(InodeId inode) {
+  public void assertCopiesAreEqualNow(InodeId inode) {
     int backups = layout(inode).wanted() - 1;
     for (NodeId primary : layout(inode).primaries()) {
       assertThat(call(primary, about(inode).setCheckCopies(0)).getHome().getCopiesChecked())
@@ -263,7 +265,7 @@ final class SimulatedHomes implements AutoCloseable {
   }
 
   /** Kills a node, and waits for the end of its lease. */
-  void kill(NodeId id) {
+  public void kill(NodeId id) {
     host(id).kill();
     cluster.awaitLeaseEnd(host(id));
   }
@@ -273,7 +275,7 @@ final class SimulatedHomes implements AutoCloseable {
   }
 
   /** Kills a node, and starts it again within its lease. */
-  void restart(NodeId id) {
+  public void restart(NodeId id) {
     host(id).kill();
     start(id);
   }
@@ -303,13 +305,13 @@ final class SimulatedHomes implements AutoCloseable {
   }
 
   /** Gives each thread its number. */
-  void inParallel(int threads, IntConsumer work) {
+  public void inParallel(int threads, IntConsumer work) {
     cluster.inParallel(
         IntStream.range(0, threads).<Runnable>mapToObj(i -> () -> work.accept(i)).toList());
   }
 
   /** Lets other threads run, for a random time. */
-  void pause(Duration most) {
+  public void pause(Duration most) {
     cluster.pass(Duration.ofNanos(cluster.environment().random().nextLong(most.toNanos())));
   }
 

@@ -3,10 +3,10 @@ package io.regionfs.fs;
 import static io.regionfs.fs.Files.refusal;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.data.ClusterRegions;
-import io.regionfs.data.RemoteOptions;
-import io.regionfs.data.RemoteRegions;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.data.homes.RemoteOptions;
+import io.regionfs.data.parts.ClusterRegions;
+import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.meta.client.Membership;
 import io.regionfs.model.Errno;

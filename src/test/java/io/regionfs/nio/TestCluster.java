@@ -1,6 +1,6 @@
 package io.regionfs.nio;
 
-import io.regionfs.data.OpenMemory;
+import io.regionfs.data.remote.OpenMemory;
 import io.regionfs.fs.Coherence;
 import io.regionfs.fs.EndlessLease;
 import io.regionfs.fs.FakeRegions;

@@ -2,7 +2,7 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.data.RemoteOptions;
+import io.regionfs.data.homes.RemoteOptions;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
 import java.time.Duration;

@@ -5,7 +5,7 @@ import io.regionfs.cache.copies.CacheStatus;
 import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.ByteCounts;
-import io.regionfs.data.RemoteTraffic;
+import io.regionfs.data.homes.RemoteTraffic;
 import io.regionfs.fuse.FuseMount;
 import io.regionfs.fuse.activity.BusyFiles;
 import io.regionfs.fuse.activity.MountActivity;

@@ -1,0 +1,190 @@
+package io.regionfs.data.homes;
+
+import io.regionfs.data.AttemptGuard;
+import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.Payload;
+import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcException;
+import io.regionfs.threads.Environment;
+import io.regionfs.verbs.Connection;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A connection to a home, with a client to call it. When the connection is closed, all slots and
+ * exposures that the home gave out over it count as invalid.
+ *
+ * <p>Calls and transfers each pass a {@link Window}. So a heartbeat or a renewal finds only a
+ * bounded amount of work ahead of it, however many threads use the connection.
+ */
+public final class HomeConnection {
+  /** Fewer than the transport has in flight, so that calls which do not queue find a place. */
+  private static final int CALL_PLACES = 12;
+
+  /** A transfer takes a place for each {@link #PLACE_BYTES}, and at most a quarter of all. */
+  private static final int TRANSFER_PLACES = 64;
+
+  private static final long PLACE_BYTES = 256 << 10;
+
+  private final Connection connection;
+  private final RpcClient client;
+  private final boolean knowsLayouts;
+  private final KnownRound round;
+  private final Window calls;
+  private final Window transfers;
+  private final List<Spare> spares;
+
+  /** A further client, which connects only if reads of small files find all places taken. */
+  private record Spare(RpcClient client, Window calls) {}
+
+  /** So many that each processor can have a read in flight. */
+  static int sparesFor(int processors) {
+    return (processors - 1) / CALL_PLACES;
+  }
+
+  HomeConnection(
+      Environment environment,
+      Connection connection,
+      RpcClient client,
+      List<RpcClient> spares,
+      boolean knowsLayouts) {
+    this.spares =
+        spares.stream().map(one -> new Spare(one, new Window(environment, CALL_PLACES))).toList();
+    this.connection = connection;
+    this.client = client;
+    this.round = new KnownRound(environment);
+    this.knowsLayouts = knowsLayouts;
+    this.calls = new Window(environment, CALL_PLACES);
+    this.transfers = new Window(environment, TRANSFER_PLACES);
+  }
+
+  public Connection connection() {
+    return connection;
+  }
+
+  public KnownRound round() {
+    return round;
+  }
+
+  RpcClient client() {
+    return client;
+  }
+
+  /** As in {@link io.regionfs.meta.ClusterNode}. */
+  public boolean knowsLayouts() {
+    return knowsLayouts;
+  }
+
+  /**
+   * Waits until a batch with so many bytes may be executed. {@link #endTransfer} must follow. The
+   * transfers ahead have deadlines, and the first that misses its own ends all.
+   */
+  public void beginTransfer(long bytes) throws InterruptedException {
+    boolean entered = transfers.tryEnter(placesFor(bytes));
+    while (!entered) {
+      entered = transfers.enter(placesFor(bytes), Connection.FENCED_AFTER);
+    }
+  }
+
+  /** The same, but an interrupt only stays pending. */
+  public void beginTransferUninterruptibly(long bytes) {
+    try {
+      beginTransfer(bytes);
+    } catch (InterruptedException e) {
+      beginTransferUninterruptibly(bytes);
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  public void endTransfer(long bytes) {
+    transfers.leave(placesFor(bytes), true);
+  }
+
+  private static int placesFor(long bytes) {
+    return (int) Math.max(1, Math.min(TRANSFER_PLACES / 4, bytes / PLACE_BYTES));
+  }
+
+  /**
+   * Calls the home. If the thread is interrupted while a change is under way, the connection is
+   * given up, as in a transfer: the change must not arrive after later ones.
+   */
+  Reply call(
+      Request request, Duration deadline, BooleanSupplier abandoned, @Nullable Payload payload)
+      throws RpcException, InterruptedException {
+    if (Thread.interrupted()) {
+      throw new InterruptedException("interrupted before the request was sent");
+    }
+    if (isUrgent(request.getHome())) {
+      return send(request, deadline, abandoned, payload);
+    }
+    boolean queues = !calls.tryEnter(1);
+    if (queues && request.getHome().hasReadFiles()) {
+      for (Spare spare : spares) {
+        if (spare.calls.tryEnter(1)) {
+          try {
+            return spare.client.call(request, deadline, abandoned, payload);
+          } finally {
+            spare.calls.leave(1, true);
+          }
+        }
+      }
+    }
+    if (queues && !calls.enter(1, deadline)) {
+      throw new RpcException(RpcException.Outcome.NOT_SENT, "earlier calls are not answered");
+    }
+    Reply reply = null;
+    try {
+      if (queues) {
+        requireStillAllowed();
+      }
+      reply = send(request, deadline, abandoned, payload);
+      return reply;
+    } finally {
+      calls.leave(1, reply != null);
+    }
+  }
+
+  private void requireStillAllowed() throws RpcException {
+    if (!connection.isOpen()) {
+      throw new RpcException(RpcException.Outcome.NOT_SENT, "the connection has ended");
+    }
+    AttemptGuard.check();
+  }
+
+  /** Whether the call renews a right that the home takes away after some seconds. */
+  private static boolean isUrgent(HomeCall call) {
+    return call.hasRenewTurn();
+  }
+
+  private Reply send(
+      Request request, Duration deadline, BooleanSupplier abandoned, @Nullable Payload payload)
+      throws RpcException, InterruptedException {
+    try {
+      return client.call(request, deadline, abandoned, payload);
+    } catch (InterruptedException e) {
+      if (!isHarmlessWhenLate(request.getHome())) {
+        connection.abandon();
+      }
+      throw e;
+    }
+  }
+
+  /**
+   * Closes a connection that has failed. The home refuses what is still under way, transfers and
+   * calls, before it accepts the next connection.
+   */
+  public void abandon() {
+    connection.abandon();
+  }
+
+  private static boolean isHarmlessWhenLate(HomeCall call) {
+    return switch (call.getCallCase()) {
+      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, EXPOSE, RETURN_LOAN, CACHE, LOAD -> true;
+      default -> false;
+    };
+  }
+}

@@ -1,0 +1,258 @@
+package io.regionfs.data.homes;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.NodeId;
+import io.regionfs.proto.Ping;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.rpc.AddressedClient;
+import io.regionfs.rpc.ClusterMember;
+import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcException;
+import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
+import io.regionfs.verbs.Connection;
+import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.TransferException;
+import io.regionfs.verbs.TransferException.Reason;
+import io.regionfs.verbs.lanes.LaneSet;
+import io.regionfs.verbs.lanes.LanedConnection;
+import io.regionfs.verbs.lanes.LanedFabric;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the connection to one home, and opens it when it is needed. One thread at a time connects,
+ * and holds the lock meanwhile.
+ *
+ * <p>A new connection is used only after the process that has accepted it has said that it is the
+ * home, and has closed the connections of this node's earlier processes. All calls then carry the
+ * connection's ticket, so they reach the same process, and are fenced with the connection. On a
+ * {@link LanedFabric}, the home must also have closed all lanes of the connection before.
+ */
+final class HomeConnector implements AutoCloseable {
+  /** A host that is not alive may still answer. But each open file would wait to find that out. */
+  private static final long DEAD_HOST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private final Environment environment;
+  private final NodeId home;
+  private final Metadata metadata;
+  private final Fabric fabric;
+  private final RpcTransport transport;
+  private final RemoteOptions options;
+  private final Lock lock;
+
+  private volatile @Nullable HomeConnection current;
+
+  @GuardedBy("lock")
+  private @Nullable RpcClient client;
+
+  @GuardedBy("lock")
+  private List<RpcClient> spares = List.of();
+
+  @GuardedBy("lock")
+  private @Nullable InetSocketAddress clientAddress;
+
+  @GuardedBy("lock")
+  private boolean closed;
+
+  /** Of the last connection that was used. */
+  @GuardedBy("lock")
+  private @Nullable LaneSet lanes;
+
+  /** When an attempt to connect has last failed, by {@link Environment#nanos}; null: none has. */
+  private volatile @Nullable Long failedAt;
+
+  HomeConnector(
+      Environment environment,
+      NodeId home,
+      Metadata metadata,
+      Fabric fabric,
+      RpcTransport transport,
+      RemoteOptions options) {
+    this.environment = environment;
+    this.lock = environment.newLock();
+    this.home = home;
+    this.metadata = metadata;
+    this.fabric = fabric;
+    this.transport = transport;
+    this.options = options;
+  }
+
+  /** Returns the open connection, or makes one. The exception says why that failed. */
+  HomeConnection link() throws TransferException, InterruptedException {
+    HomeConnection link = current;
+    if (link != null && link.connection().isOpen()) {
+      return link;
+    }
+    ClusterNode node = metadata.node(home);
+    Long failed = failedAt;
+    if (!node.alive() && failed != null && environment.nanos() - failed < DEAD_HOST_PAUSE_NANOS) {
+      metadata.distrustRecentNodes(); // it may have come back a moment ago
+      node = metadata.node(home);
+      if (!node.alive()) {
+        throw new TransferException(Reason.DISCONNECTED, node.name() + " is not alive");
+      }
+    }
+    if (!lock.tryLock(options.attempt().toNanos(), TimeUnit.NANOSECONDS)) {
+      throw new TransferException(Reason.TIMED_OUT, "others still connect to node " + home);
+    }
+    try {
+      HomeConnection made = open(node);
+      failedAt = null;
+      return made;
+    } catch (TransferException e) {
+      failedAt = environment.nanos();
+      throw e;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @GuardedBy("lock")
+  @SuppressWarnings("MustBeClosedChecker") // closed by the next call, or by close()
+  private HomeConnection open(ClusterNode node) throws TransferException, InterruptedException {
+    HomeConnection link = current;
+    if (link != null && link.connection().isOpen()) {
+      return link;
+    }
+    if (closed) {
+      throw new TransferException(Reason.DISCONNECTED, "this node is shutting down");
+    }
+    if (link != null) {
+      link.connection().close();
+      current = null;
+    }
+    RpcClient calls = client;
+    if (calls == null || !node.rpc().equals(clientAddress)) {
+      if (calls != null) {
+        calls.close();
+      }
+      calls = transport.clientOf(home, node.rpc(), false);
+      client = calls;
+      spares.forEach(RpcClient::close);
+      spares =
+          Stream.generate(() -> transport.clientOf(home, node.rpc(), false))
+              .limit(
+                  fabric.lockedMemory().allowsSpareConnections()
+                      ? HomeConnection.sparesFor(environment.processors())
+                      : 0)
+              .toList();
+      clientAddress = node.rpc();
+    }
+    RpcTransport.Route route = transport.routeTo(node.rpc(), options.attempt());
+    Connection connection =
+        fabric instanceof LanedFabric laned
+            ? laned.connect(
+                route.link(), route.beside(node.data()).get(route.link()), options.attempt())
+            : fabric.connect(node.data(), options.attempt());
+    boolean proven = false;
+    try {
+      RpcClient ticketed = introduce(node, connection, calls);
+      HomeConnection made =
+          new HomeConnection(
+              environment,
+              withLanes(node, route, connection, ticketed),
+              ticketed,
+              ticketed.equals(calls)
+                  ? spares
+                  : spares.stream().map(spare -> withTicket(spare, connection)).toList(),
+              node.knowsLayouts());
+      current = made;
+      proven = true;
+      return made;
+    } finally {
+      if (!proven) {
+        connection.close();
+      }
+    }
+  }
+
+  @GuardedBy("lock")
+  private Connection withLanes(
+      ClusterNode node, RpcTransport.Route route, Connection first, RpcClient calls)
+      throws TransferException, InterruptedException {
+    if (!(fabric instanceof LanedFabric laned)) {
+      return first;
+    }
+    HomeLanes peer =
+        new HomeLanes(
+            route.beside(node.data()), calls, Objects.requireNonNull(transport.member()).process());
+    List<Long> earlier = lanes == null ? List.of() : lanes.tickets();
+    lanes =
+        new LaneSet(
+            environment,
+            laned,
+            peer,
+            peer.replace(earlier, first, route.link(), options.attempt()));
+    return new LanedConnection(lanes);
+  }
+
+  /** Returns the client for the calls that belong to the connection. */
+  private RpcClient introduce(ClusterNode node, Connection connection, RpcClient calls)
+      throws TransferException, InterruptedException {
+    ClusterMember self = transport.member();
+    if (self == null) {
+      return calls;
+    }
+    if (connection.ticket() == 0) {
+      requireOnlyClaim(node);
+      return calls;
+    }
+    RpcClient ticketed = withTicket(calls, connection);
+    Request.Builder introduction =
+        Request.newBuilder().setSender(self.process()).setIntroduction(Ping.getDefaultInstance());
+    try {
+      Reply reply = ticketed.call(introduction.build(), options.attempt());
+      if (reply.getErrno() != 0) {
+        throw new TransferException(Reason.DISCONNECTED, reply.getDetail());
+      }
+      return ticketed;
+    } catch (RpcException e) {
+      throw new TransferException(Reason.DISCONNECTED, String.valueOf(e.getMessage()), e);
+    }
+  }
+
+  private static RpcClient withTicket(RpcClient calls, Connection connection) {
+    return new AddressedClient(calls, Request.newBuilder().setTicket(connection.ticket()).build());
+  }
+
+  /** An older release does not say who it is. So no other living node may have its address. */
+  private void requireOnlyClaim(ClusterNode node) throws TransferException {
+    for (ClusterNode other : metadata.recentNodes()) {
+      if (other.alive() && !other.id().equals(home) && other.data().equals(node.data())) {
+        throw new TransferException(
+            Reason.DISCONNECTED, other.name() + " has the address of " + node.name());
+      }
+    }
+    if (!node.alive()) {
+      throw new TransferException(Reason.DISCONNECTED, node.name() + " is not alive");
+    }
+  }
+
+  @Override
+  public void close() {
+    lock.lock();
+    try {
+      closed = true;
+      spares.forEach(RpcClient::close);
+      HomeConnection link = current;
+      if (link != null) {
+        link.connection().close();
+      }
+      RpcClient calls = client;
+      if (calls != null) {
+        calls.close();
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+}

@@ -1,0 +1,73 @@
+package io.regionfs.data.homes;
+
+import io.regionfs.model.Errno;
+import io.regionfs.proto.KeyAlias;
+import io.regionfs.proto.LaneCall;
+import io.regionfs.proto.LaneReply;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Request;
+import io.regionfs.proto.Sender;
+import io.regionfs.rpc.RpcClient;
+import io.regionfs.rpc.RpcException;
+import io.regionfs.verbs.Connection;
+import io.regionfs.verbs.MemoryAlias;
+import io.regionfs.verbs.TransferException;
+import io.regionfs.verbs.TransferException.Reason;
+import io.regionfs.verbs.lanes.LanePeer;
+import io.regionfs.verbs.lanes.LaneSet;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The calls about the lanes to a home.
+ *
+ * @param calls carry the ticket of the first lane
+ */
+record HomeLanes(List<InetSocketAddress> addresses, RpcClient calls, Sender self)
+    implements LanePeer {
+  /** Admits the first lane, and returns when the home has closed the lanes with these tickets. */
+  LaneSet.First replace(List<Long> earlier, Connection first, int link, Duration deadline)
+      throws TransferException, InterruptedException {
+    Reply reply = call(first, LaneCall.newBuilder().addAllFence(earlier), deadline);
+    // An older release does not know the call. The request for its only lane was the fence.
+    boolean isOld = reply.getErrno() == Errno.EINVAL.code();
+    return new LaneSet.First(first, link, !isOld && answer(reply).getOwnKeys(), isOld);
+  }
+
+  @Override
+  public boolean admit(Connection lane, Duration deadline)
+      throws TransferException, InterruptedException {
+    return answer(call(lane, LaneCall.newBuilder(), deadline)).getOwnKeys();
+  }
+
+  @Override
+  public @Nullable MemoryAlias alias(Connection lane, int key, Duration deadline)
+      throws TransferException, InterruptedException {
+    LaneReply reply = answer(call(lane, LaneCall.newBuilder().setKey(key), deadline));
+    KeyAlias alias = reply.getAlias();
+    return reply.hasAlias()
+        ? new MemoryAlias(
+            alias.getAddress(), alias.getLength(), alias.getLaneAddress(), alias.getLaneKey())
+        : null;
+  }
+
+  private Reply call(Connection lane, LaneCall.Builder call, Duration deadline)
+      throws TransferException, InterruptedException {
+    try {
+      return calls.call(
+          Request.newBuilder().setSender(self).setLane(call.setTicket(lane.ticket())).build(),
+          deadline);
+    } catch (RpcException e) {
+      throw TransferException.beforePosting(Reason.DISCONNECTED, String.valueOf(e.getMessage()));
+    }
+  }
+
+  private static LaneReply answer(Reply reply) throws TransferException {
+    if (!reply.hasLane()) {
+      throw TransferException.beforePosting(Reason.DISCONNECTED, reply.getDetail());
+    }
+    return reply.getLane();
+  }
+}

@@ -1,0 +1,299 @@
+package io.regionfs.data.homes;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.data.AttemptGuard;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
+import io.regionfs.rpc.RpcException;
+import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Environment;
+import io.regionfs.verbs.Atomics;
+import io.regionfs.verbs.Connection;
+import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.TransferException;
+import java.time.Duration;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs operations on the homes of regions, and repeats an operation that fails. So every attempt
+ * must be safe to repeat. A repetition holds no lock while it pauses.
+ *
+ * <pre>
+ * CONNECTING -> TRYING      there is a connection; the home has fenced the ones before
+ *            -> PAUSING     there is none
+ * TRYING     -> done        the home has answered, also with an errno
+ *            -> PAUSING     the home is busy (EAGAIN), or a call was not sent
+ *            -> PAUSING     a transfer or a call has failed, which
+ *                           closes the connection and voids all that the home gave out over it
+ * PAUSING    -> CONNECTING  after a pause that doubles up to 500 ms; under 8 ms if the home is busy
+ *            -> GIVING UP   the home is not alive or this object is closed (EIO); the optional time
+ *                           limit has passed (ETIMEDOUT)
+ * any        -> GIVING UP   the thread is interrupted (EINTR)
+ * GIVING UP  -> failed      at once; but an interrupted operation under a lock first waits until the
+ *                           home has fenced an unanswered attempt
+ * </pre>
+ */
+public final class Homes implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Homes.class);
+  private static final long FIRST_PAUSE_MILLIS = 10;
+  private static final long LONGEST_PAUSE_MILLIS = 500;
+  private static final int BUSY_PAUSE_MILLIS = 8;
+  private static final Duration WORTH_A_WARNING = Duration.ofSeconds(5);
+
+  private final Environment environment;
+  private final Metadata metadata;
+  private final Fabric fabric;
+  private final RpcTransport transport;
+  private final RemoteOptions options;
+  private final RemoteTraffic traffic;
+  private final ConcurrentHashMap<NodeId, HomeConnector> peers = new ConcurrentHashMap<>();
+  private final ConcurrentHashMap<NodeId, Pace> paces = new ConcurrentHashMap<>();
+
+  /** Until when an interrupted attempt may still reach a home, by {@link Environment#nanos}. */
+  private final ConcurrentHashMap<NodeId, Long> unfencedUntil = new ConcurrentHashMap<>();
+
+  private volatile boolean closed;
+
+  /**
+   * @param traffic counts what is transferred
+   */
+  public Homes(
+      Environment environment,
+      Metadata metadata,
+      Fabric fabric,
+      RpcTransport transport,
+      RemoteOptions options,
+      RemoteTraffic traffic) {
+    this.environment = environment;
+    this.traffic = traffic;
+    this.metadata = metadata;
+    this.fabric = fabric;
+    this.transport = transport;
+    this.options = options;
+  }
+
+  /**
+   * One attempt at a whole operation. An FsException is the home's answer and ends the operation.
+   * Only EAGAIN, the answer of a busy home, is followed by another attempt.
+   */
+  @FunctionalInterface
+  public interface Attempt<T> {
+    T with(HomeConnection link) throws TransferException, RpcException, InterruptedException;
+  }
+
+  /** Whether this host's device has compare-and-swap. */
+  public boolean hasAtomics() {
+    return fabric.limits().atomics() != Atomics.NONE;
+  }
+
+  public Environment environment() {
+    return environment;
+  }
+
+  public Metadata metadata() {
+    return metadata;
+  }
+
+  public RemoteOptions options() {
+    return options;
+  }
+
+  public Pace pace(NodeId home) {
+    return paces.computeIfAbsent(home, unused -> new Pace(environment));
+  }
+
+  public RemoteTraffic traffic() {
+    return traffic;
+  }
+
+  public <T> T untilDone(NodeId home, Attempt<T> attempt) {
+    return untilDone(home, options.giveUpAfter(), attempt);
+  }
+
+  /**
+   * @param giveUpAfter as in {@link RemoteOptions}
+   */
+  public <T> T untilDone(NodeId home, @Nullable Duration giveUpAfter, Attempt<T> attempt) {
+    Waiting waiting = null;
+    HomeConnection unanswered = null;
+    try {
+      while (true) {
+        if (closed) {
+          throw new FsException(Errno.EIO, "this node has left the cluster");
+        }
+        HomeConnection link = null;
+        Exception failure;
+        try {
+          link = peer(home).link();
+          unanswered = null; // the home has fenced it
+          AttemptGuard.check();
+          return attempt.with(link);
+        } catch (TransferException | RpcException e) {
+          failure = e;
+          if (link != null && !wasNeverSent(e)) {
+            link.abandon();
+            unanswered = link;
+          }
+        } catch (FsException e) {
+          if (e.errno() != Errno.EAGAIN) {
+            throw e;
+          }
+          failure = e;
+        } catch (InterruptedException e) {
+          if (link != null && !link.connection().isOpen()) { // a transfer or a change was under way
+            unanswered = link;
+          }
+          throw new FsException(Errno.EINTR, "interrupted while node " + home + " is awaited", e);
+        }
+        if (waiting == null) {
+          waiting = new Waiting(home, giveUpAfter);
+        }
+        waiting.pauseAfter(failure);
+      }
+    } catch (FsException e) {
+      if (unanswered != null) {
+        giveUp(home, unanswered, e);
+      }
+      throw e;
+    }
+  }
+
+  /** Such a call leaves nothing to fence, and says nothing about the connection. */
+  private static boolean wasNeverSent(Exception failure) {
+    return failure instanceof RpcException call && call.outcome() == RpcException.Outcome.NOT_SENT;
+  }
+
+  /**
+   * Keeps what an operation has sent from arriving after later ones. The right under which it ran
+   * may pass to another host as soon as it returns, so such an operation waits for the fence.
+   */
+  private void giveUp(NodeId home, HomeConnection link, FsException why) {
+    link.client().hangUp();
+    if (why.errno() != Errno.EINTR) {
+      return;
+    }
+    long end = environment.nanos() + Connection.FENCED_AFTER.toNanos();
+    unfencedUntil.put(home, end);
+    if (AttemptGuard.isSet()) {
+      awaitFence(home, end);
+    }
+  }
+
+  /** As {@link io.regionfs.data.Regions#awaitFences}. */
+  public void awaitFences() {
+    unfencedUntil.forEach(this::awaitFence);
+  }
+
+  private void awaitFence(NodeId home, long end) {
+    boolean interrupted = false;
+    while (!closed && environment.nanos() - end < 0) {
+      try {
+        if (tryConnect(home)) {
+          break;
+        }
+        environment.sleep(Duration.ofMillis(LONGEST_PAUSE_MILLIS));
+      } catch (InterruptedException e) {
+        interrupted = true;
+      }
+    }
+    unfencedUntil.remove(home, end);
+    if (interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private boolean tryConnect(NodeId home) throws InterruptedException {
+    try {
+      return peer(home).link().connection().isOpen();
+    } catch (TransferException | FsException e) {
+      LOG.debug("Node {} has not fenced a connection yet: {}", home, e.getMessage());
+      return false;
+    }
+  }
+
+  /**
+   * Makes one attempt, for an operation that is not required to succeed. Returns whether it has. An
+   * interrupt stays pending. A call without an answer leaves the connection open, so it must be
+   * harmless when it arrives late.
+   */
+  @CanIgnoreReturnValue
+  public boolean tryOnce(NodeId home, Attempt<?> attempt) {
+    HomeConnection link = null;
+    try {
+      link = peer(home).link();
+      attempt.with(link);
+      return true;
+    } catch (TransferException | RpcException | FsException | InterruptedException e) {
+      LOG.debug("The only attempt at node {} has failed: {}", home, e.getMessage());
+      if (e instanceof TransferException && link != null) {
+        link.abandon();
+      }
+      if (e instanceof InterruptedException
+          || (e instanceof FsException fs && fs.errno() == Errno.EINTR)) {
+        Thread.currentThread().interrupt();
+      }
+      return false;
+    }
+  }
+
+  private HomeConnector peer(NodeId home) {
+    HomeConnector peer = peers.get(home);
+    return peer != null
+        ? peer
+        : peers.computeIfAbsent(
+            home, id -> new HomeConnector(environment, id, metadata, fabric, transport, options));
+  }
+
+  /** Decides how long one operation pauses after each failure, and when it gives up. */
+  private final class Waiting {
+    private final NodeId home;
+    private final @Nullable Duration limit;
+    private final long since = environment.nanos();
+    private long pauseMillis;
+    private boolean warned;
+
+    Waiting(NodeId home, @Nullable Duration limit) {
+      this.home = home;
+      this.limit = limit;
+    }
+
+    void pauseAfter(Exception failure) {
+      traffic.retries().increment();
+      LOG.debug("Node {} did not do its part: {}", home, failure.getMessage());
+      Duration waited = Duration.ofNanos(environment.nanos() - since);
+      ClusterNode host = metadata.node(home);
+      if (!host.alive()) {
+        throw new FsException(Errno.EIO, host.name() + " is not alive", failure);
+      }
+      if (limit != null && waited.compareTo(limit) > 0) {
+        throw new FsException(Errno.ETIMEDOUT, host.name() + " does not answer", failure);
+      }
+      if (!warned && waited.compareTo(WORTH_A_WARNING) > 0) {
+        warned = true;
+        LOG.warn("Still waiting for node {}: {}", home, failure.getMessage());
+      }
+      boolean busy = failure instanceof FsException;
+      try {
+        environment.sleep(
+            Duration.ofMillis(
+                busy ? environment.random().nextInt(BUSY_PAUSE_MILLIS) : pauseMillis));
+      } catch (InterruptedException e) {
+        throw new FsException(Errno.EINTR, "interrupted while node " + home + " is awaited", e);
+      }
+      // The first failure is often only a withdrawn key: no pause before the first repetition.
+      pauseMillis = Math.min(Math.max(FIRST_PAUSE_MILLIS, 2 * pauseMillis), LONGEST_PAUSE_MILLIS);
+    }
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    peers.values().forEach(HomeConnector::close);
+  }
+}

@@ -1,0 +1,59 @@
+package io.regionfs.data.remote;
+
+import io.regionfs.data.ChangedBytes;
+import io.regionfs.data.MappedBuffer;
+import io.regionfs.data.parts.LayoutRegion;
+import io.regionfs.data.parts.MultipartRegion;
+import io.regionfs.data.parts.Parts;
+
+/**
+ * Carries out a {@link MemoryBatch} on a file of several parts. The operations go to their parts
+ * one after the other, as those of a mount do. An atomic operation is a call to its part's primary.
+ */
+record PiecewiseMemory(LayoutRegion file) {
+  void execute(MemoryBatch batch) {
+    for (int i = 0; i < batch.size(); i++) {
+      int operation = i;
+      file.run(
+          batch.offset(i),
+          batch.changes(i) ? batch.length(i) : 0,
+          region -> execute((MultipartRegion) region, batch, operation));
+    }
+  }
+
+  private static void execute(MultipartRegion region, MemoryBatch batch, int operation) {
+    long offset = batch.offset(operation);
+    long end = batch.end(operation);
+    int length = batch.length(operation);
+    MappedBuffer bytes = MappedBuffer.lent(batch.address(operation), length, batch.key(operation));
+    RemoteMemory.requireWithin(end, region.sizeFor(end).bytes());
+    if (batch.isAtomic(operation)) {
+      batch.old(operation, changeWord(region, batch, operation));
+    } else if (batch.changes(operation)) {
+      region.overwrite(offset, bytes, 0, ChangedBytes.whole(length));
+      RemoteMemory.requireWithin(end, region.sizeFor(end).bytes()); // it may have shrunk
+    } else {
+      region.read(
+          offset,
+          length,
+          bytes,
+          (address, count) -> RemoteMemory.requireWithin(end, offset + count));
+    }
+  }
+
+  private static long changeWord(MultipartRegion region, MemoryBatch batch, int operation) {
+    long end = batch.end(operation);
+    RemoteMemory.requireWithin(end, region.parts().size(Parts.FIRST));
+    int index = region.parts().layout().partAt(batch.offset(operation));
+    return region
+        .parts()
+        .ask(
+            index,
+            part -> {
+              if (index != Parts.FIRST) {
+                part.extend(end); // the word may lie in a hole at the part's end
+              }
+              return ((RemoteRegion) part).changeWord(batch.change(operation));
+            });
+  }
+}

@@ -1,0 +1,32 @@
+package io.regionfs.data.remote;
+
+import io.regionfs.data.homes.HomeClient;
+import io.regionfs.data.homes.Homes;
+import io.regionfs.model.NodeId;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The way to other homes, which all their regions share.
+ *
+ * @param leases null: this host takes no write leases, because homes cannot call it
+ * @param giveUpAfter as in {@link io.regionfs.data.homes.RemoteOptions}
+ */
+record RemoteAccess(
+    Homes homes,
+    HomeClient caller,
+    ScratchPool<Workspace> workspaces,
+    @Nullable WriteLeases leases,
+    @Nullable Duration giveUpAfter) {
+  static RemoteAccess to(
+      Homes homes, ScratchPool<Workspace> workspaces, @Nullable WriteLeases leases) {
+    NodeId self = leases == null ? NodeId.NONE : leases.self();
+    return new RemoteAccess(
+        homes, new HomeClient(homes, self), workspaces, leases, homes.options().giveUpAfter());
+  }
+
+  /** The same, for operations that fail with ETIMEDOUT after some time without success. */
+  RemoteAccess givingUpAfter(Duration time) {
+    return new RemoteAccess(homes, caller, workspaces, leases, time);
+  }
+}
