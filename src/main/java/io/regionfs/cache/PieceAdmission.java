@@ -10,7 +10,7 @@ import io.regionfs.cache.copies.PieceClaim;
 import io.regionfs.cache.copies.PieceClaim.Reason;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.model.Attributes;
-import io.regionfs.store.Pages;
+import io.regionfs.store.files.Pages;
 import java.util.concurrent.TimeUnit;
 
 /**

@@ -11,7 +11,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
-import io.regionfs.store.Pages;
+import io.regionfs.store.files.Pages;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -42,7 +42,7 @@ import io.regionfs.restart.MountRecords;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentMemoryOptions;
-import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.files.MemoryDirectory;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;

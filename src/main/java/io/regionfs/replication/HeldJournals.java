@@ -10,7 +10,7 @@ import io.regionfs.proto.Delegated;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.JournalCall;
 import io.regionfs.store.LentMemory;
-import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.files.MemoryDirectory;
 import io.regionfs.threads.DeferredTask;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;

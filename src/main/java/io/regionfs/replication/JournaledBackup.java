@@ -11,7 +11,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.JournalRecord;
-import io.regionfs.store.RegionSlot;
+import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.threads.Environment;
 import java.time.Instant;
 import java.util.function.Supplier;

@@ -4,6 +4,7 @@ import io.regionfs.data.AppendQuery;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.EarlierAppends;
 import io.regionfs.restart.AppendRecords;
+import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.threads.ClockDrift;
 import java.util.List;
 import java.util.function.LongSupplier;

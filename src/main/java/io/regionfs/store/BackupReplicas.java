@@ -6,6 +6,8 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.CopyAdopted;
+import io.regionfs.store.slots.RegionSlot;
+import io.regionfs.store.slots.SlotTable;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;

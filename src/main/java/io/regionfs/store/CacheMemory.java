@@ -2,6 +2,13 @@ package io.regionfs.store;
 
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.mounts.DetachedTmpfs;
+import io.regionfs.store.files.BackingFiles;
+import io.regionfs.store.files.Budget;
+import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.store.keys.MappedChunks;
+import io.regionfs.store.keys.MappingBudget;
+import io.regionfs.store.slots.RegionSlot;
+import io.regionfs.store.slots.SlotTable;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
 import java.nio.file.Path;

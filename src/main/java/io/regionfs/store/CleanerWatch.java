@@ -1,6 +1,9 @@
 package io.regionfs.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.store.files.BackingFiles;
+import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.store.slots.SlotTable;
 import io.regionfs.threads.DeferredTask;
 import java.io.IOException;
 import java.time.Duration;

@@ -2,6 +2,7 @@ package io.regionfs.store;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.store.files.Budget;
 import io.regionfs.threads.DeferredTask;
 import io.regionfs.threads.Environment;
 import java.time.Duration;

@@ -16,6 +16,16 @@ import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.restart.AppendRecords;
 import io.regionfs.restart.MountRecords;
+import io.regionfs.store.files.BackingFiles;
+import io.regionfs.store.files.Budget;
+import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.store.keys.Exposures;
+import io.regionfs.store.keys.KeyRounds;
+import io.regionfs.store.keys.MappedChunks;
+import io.regionfs.store.slots.CardTables;
+import io.regionfs.store.slots.LoopbackAtomics;
+import io.regionfs.store.slots.RegionSlot;
+import io.regionfs.store.slots.SlotTable;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
@@ -155,7 +165,7 @@ public final class LentMemory implements Regions {
     this.cleaners = new CleanerWatch(this, slots);
   }
 
-  /** As {@link ChangeTracker#cards}. */
+  /** As {@link io.regionfs.store.slots.ChangeTracker#cards}. */
   public @Nullable Cards cardsOf(LentRegion region) {
     return region.slot().tracker().cards(cardTables);
   }

@@ -2,6 +2,7 @@ package io.regionfs.store;
 
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.verbs.Atomics;
 import java.time.Instant;
 import java.util.function.LongConsumer;

@@ -4,6 +4,12 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.ChangeWord;
+import io.regionfs.store.keys.ExposedRange;
+import io.regionfs.store.keys.KeyRequest;
+import io.regionfs.store.keys.MappedChunk;
+import io.regionfs.store.keys.Wanted;
+import io.regionfs.store.slots.CompareAndSwap;
+import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.verbs.Atomics;
 
 /**

@@ -3,6 +3,7 @@ package io.regionfs.store;
 import io.regionfs.data.ChangedBytes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.store.slots.RegionSlot;
 
 /**
  * Writes the bytes that programs have changed in mapped pages. It writes only within the size, and

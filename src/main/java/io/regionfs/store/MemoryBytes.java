@@ -6,6 +6,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.memory.MappedMemory;
+import io.regionfs.store.keys.MappedChunk;
 
 /**
  * Operations on the bytes of a region's memory: copying them in and out, and clearing them. The

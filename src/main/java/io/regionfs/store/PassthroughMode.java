@@ -5,6 +5,10 @@ import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
+import io.regionfs.store.files.Pages;
+import io.regionfs.store.files.PassthroughFile;
+import io.regionfs.store.keys.MappedChunk;
+import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.threads.Environment;
 import java.time.Instant;
 import java.util.function.LongConsumer;
@@ -24,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A program can free pages of its mapping with madvise(MADV_REMOVE), and nobody is told.
  * Touching such a page allocates it again, as zeros. The set of pages is corrected before a range
- * is exposed and when the region ceases to be direct. {@link PinWatch} looks after devices that pin
+ * is exposed and when the region ceases to be direct. {@code PinWatch} looks after devices that pin
  * pages.
  */
 final class PassthroughMode {

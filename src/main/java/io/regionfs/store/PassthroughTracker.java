@@ -1,6 +1,8 @@
 package io.regionfs.store;
 
 import io.regionfs.model.ExtentSet;
+import io.regionfs.store.files.Pages;
+import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.threads.Environment;
 import org.jspecify.annotations.Nullable;
 

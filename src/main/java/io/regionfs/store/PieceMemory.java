@@ -6,6 +6,11 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.LibC;
+import io.regionfs.store.files.Pages;
+import io.regionfs.store.keys.Exposures;
+import io.regionfs.store.keys.KeyRequest;
+import io.regionfs.store.keys.MappedChunk;
+import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.verbs.Fabric;
 import java.util.function.Consumer;
 

@@ -1,5 +1,10 @@
 package io.regionfs.store;
 
+import io.regionfs.store.files.BackingFiles;
+import io.regionfs.store.files.Budget;
+import io.regionfs.store.keys.Exposures;
+import io.regionfs.store.keys.MappedChunks;
+import io.regionfs.store.slots.LoopbackAtomics;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Atomics;
 

@@ -1,6 +1,7 @@
 package io.regionfs.store;
 
 import io.regionfs.model.RegionStat;
+import io.regionfs.store.slots.RegionSlot;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 

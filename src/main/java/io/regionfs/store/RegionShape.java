@@ -2,6 +2,8 @@ package io.regionfs.store;
 
 import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FallocateMode;
+import io.regionfs.store.files.Pages;
+import io.regionfs.store.slots.RegionSlot;
 
 /**
  * Operations that allocate or free memory of a region: truncating, allocating, punching holes. They

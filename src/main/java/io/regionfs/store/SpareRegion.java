@@ -2,6 +2,8 @@ package io.regionfs.store;
 
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.InodeId;
+import io.regionfs.store.files.Pages;
+import io.regionfs.store.slots.SlotTable;
 import io.regionfs.verbs.Fabric;
 import java.util.function.Consumer;
 

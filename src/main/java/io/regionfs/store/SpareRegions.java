@@ -2,6 +2,8 @@ package io.regionfs.store;
 
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.memory.MemoryWatch;
+import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.store.slots.SlotTable;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Fabric;
 import java.io.IOException;
@@ -11,8 +13,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory that the {@link Budget} has left. One {@link Borrower} may keep regions there, and has
- * to give them up when ordinary regions need the memory. Safe for use by many threads.
+ * The memory that the {@link io.regionfs.store.files.Budget} has left. One {@link Borrower} may
+ * keep regions there, and has to give them up when ordinary regions need the memory. Safe for use
+ * by many threads.
  */
 public final class SpareRegions {
   /** Keeps {@link SpareRegion}s. */

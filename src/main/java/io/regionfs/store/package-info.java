@@ -1,5 +1,6 @@
 /**
- * Lends the memory of this host: backing files, allocation, registration, exposures.
+ * Lends the memory of this host as regions. They are made of the {@code files}, {@code keys} and
+ * {@code slots} of the packages below.
  *
  * <p>Invariants:
  *
@@ -7,8 +8,6 @@
  *   <li>Regions get no memory beyond the budget. Only the kernel may exceed it, in a direct region.
  *   <li>A region stays direct (FUSE passthrough) while a program may have its file open or mapped.
  *   <li>Memory is registered only while it is allocated.
- *   <li>A region's size word is changed in one way at a time: by processors and global atomics, or
- *       by the atomics of one device.
  * </ul>
  */
 @NullMarked

@@ -13,7 +13,7 @@ import io.regionfs.proto.FileGroup;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Ping;
-import io.regionfs.store.RegionSlot;
+import io.regionfs.store.slots.RegionSlot;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

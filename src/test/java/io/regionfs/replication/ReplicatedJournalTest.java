@@ -22,7 +22,7 @@ import io.regionfs.proto.Request;
 import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
-import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.files.MemoryDirectory;
 import io.regionfs.testing.Rounds;
 import java.io.File;
 import java.io.IOException;

@@ -42,7 +42,7 @@ public final class FakeFabric implements Fabric {
   }
 
   /** Registrations beyond so many bytes are refused, as by memlock. */
-  void limitBytes(long bytes) {
+  public void limitBytes(long bytes) {
     limitBytes = bytes;
   }
 

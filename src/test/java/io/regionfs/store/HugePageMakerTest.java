@@ -14,6 +14,8 @@ import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.mounts.OwnTmpfs;
+import io.regionfs.store.files.BackingFiles;
+import io.regionfs.store.files.Pages;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
 import io.regionfs.threads.ManualEnvironment;

@@ -7,6 +7,7 @@ import io.regionfs.data.Region;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
+import io.regionfs.store.files.MemoryDirectory;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.ManualEnvironment;
 import io.regionfs.threads.SystemEnvironment;

@@ -11,6 +11,8 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
+import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -12,6 +12,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.store.files.Pages;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.store.keys.MappingBudget;
 import java.nio.file.Path;
 
 /** Options for lent memory that has the regions' bytes in its own directory, without huge pages. */

@@ -1,7 +1,7 @@
 package io.regionfs.cache.copies;
 
-import io.regionfs.store.Pages;
 import io.regionfs.store.SpareRegion;
+import io.regionfs.store.files.Pages;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;

@@ -3,7 +3,7 @@ package io.regionfs.daemon.state;
 import io.regionfs.data.Slot;
 import io.regionfs.model.Counts;
 import io.regionfs.posix.mounts.OwnTmpfs;
-import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

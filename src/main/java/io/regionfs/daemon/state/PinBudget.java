@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
 import io.regionfs.posix.KernelPage;
-import io.regionfs.store.MappingBudget;
+import io.regionfs.store.keys.MappingBudget;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.device.MemoryLock;

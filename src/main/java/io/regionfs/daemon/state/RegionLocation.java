@@ -2,7 +2,7 @@ package io.regionfs.daemon.state;
 
 import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.posix.mounts.OwnTmpfs;
-import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,7 +2,7 @@ package io.regionfs.daemon.state;
 
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
-import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package io.regionfs.store.checkpoint;
 
 import io.regionfs.posix.SystemCallException;
-import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

@@ -2,7 +2,7 @@ package io.regionfs.daemon.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.store.MappingBudget;
+import io.regionfs.store.keys.MappingBudget;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.device.MemoryLock;

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.mounts.HugePages;
 import io.regionfs.posix.mounts.OwnTmpfs;
-import io.regionfs.store.MemoryDirectory;
+import io.regionfs.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
