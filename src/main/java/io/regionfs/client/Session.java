@@ -1,9 +1,9 @@
 package io.regionfs.client;
 
 import io.regionfs.data.Regions;
-import io.regionfs.fs.FsOptions;
 import io.regionfs.fs.NodeLease;
 import io.regionfs.fs.RegionFileSystem;
+import io.regionfs.fs.options.FsOptions;
 import io.regionfs.meta.client.Membership;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.meta.client.RecallHandler;

@@ -1,6 +1,7 @@
 package io.regionfs.fs;
 
 import io.regionfs.data.Regions;
+import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;

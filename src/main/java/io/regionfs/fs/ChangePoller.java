@@ -1,6 +1,8 @@
 package io.regionfs.fs;
 
 import io.regionfs.data.Region;
+import io.regionfs.fs.inodes.OpenInodes;
+import io.regionfs.fs.options.Coherence;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.PageUpdate;
 import io.regionfs.fs.pages.PageUpdate.Unlogged;

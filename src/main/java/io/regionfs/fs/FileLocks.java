@@ -3,6 +3,7 @@ package io.regionfs.fs;
 import io.regionfs.data.AttemptGuard;
 import io.regionfs.data.Regions;
 import io.regionfs.fs.HeldLocks.Holder;
+import io.regionfs.fs.inodes.OpenInode;
 import io.regionfs.meta.Lock;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;

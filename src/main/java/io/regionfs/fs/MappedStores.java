@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
 import io.regionfs.model.InodeId;

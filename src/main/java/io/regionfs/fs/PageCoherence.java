@@ -4,6 +4,8 @@ import io.regionfs.data.Changes.Range;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.fs.FileSystem.ForgetListener;
+import io.regionfs.fs.inodes.OpenInodes;
+import io.regionfs.fs.options.Coherence;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.PageUpdate;
 import io.regionfs.fs.pages.PageUpdate.Unlogged;

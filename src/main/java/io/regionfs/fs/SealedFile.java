@@ -6,6 +6,8 @@ import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.inodes.OpenInode;
+import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;

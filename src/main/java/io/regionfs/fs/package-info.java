@@ -1,22 +1,9 @@
 /**
- * POSIX semantics over metadata and data: open files, sizes, times, append.
+ * POSIX semantics over metadata and data: names, open files and directories, locks and mappings.
+ * {@code inodes} has what the opens of one file share, {@code xattrs} the extended attributes, and
+ * {@code pages} the kernel's pages.
  *
- * <p>Invariants:
- *
- * <ul>
- *   <li>The only failure that leaves this package is {@link io.regionfs.model.FsException}.
- *   <li>The metadata service counts an inode as open by this node from before the first local open
- *       returns until after the last local close. {@link io.regionfs.fs.OpenInode} ensures that.
- * </ul>
- *
- * <p>Each open inode has a lock:
- *
- * <ul>
- *   <li>It is held during the calls that open, close and attach that inode, and during no others.
- *   <li>A thread that closes many inodes in one call holds the locks of all of them. It takes them
- *       with tryLock, so it never waits for one while it holds another.
- *   <li>Reads and writes take no lock once the inode's region is attached.
- * </ul>
+ * <p>Invariant: the only failure that leaves this package is {@link io.regionfs.model.FsException}.
  */
 @NullMarked
 package io.regionfs.fs;

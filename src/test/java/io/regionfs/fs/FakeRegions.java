@@ -40,13 +40,13 @@ public final class FakeRegions implements Regions {
   final Set<NodeId> lost = ConcurrentHashMap.newKeySet();
 
   /** What a host says of itself, from what the service lists. */
-  volatile UnaryOperator<ClusterNode> loads = listed -> listed;
+  public volatile UnaryOperator<ClusterNode> loads = listed -> listed;
 
   /** Runs during each write. */
   public volatile Runnable whileWritten = () -> {};
 
   /** Whether a host lends memory and has some left. */
-  volatile boolean room = true;
+  public volatile boolean room = true;
 
   @Override
   public ClusterNode askLoad(ClusterNode host, boolean afterRemovals) {

@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
 /** A file system with strings for bytes and names in the root directory, for tests. */
 public final class Files {
   static final int O_RDONLY = 0;
-  static final int O_WRONLY = OpenFlags.O_WRONLY;
-  static final int O_RDWR = OpenFlags.O_RDWR;
-  static final int O_TRUNC = OpenFlags.O_TRUNC;
+  public static final int O_WRONLY = OpenFlags.O_WRONLY;
+  public static final int O_RDWR = OpenFlags.O_RDWR;
+  public static final int O_TRUNC = OpenFlags.O_TRUNC;
   public static final Caller CALLER = new Caller(1000, 100, 42);
 
   final FileSystem fs;
@@ -33,11 +33,11 @@ public final class Files {
   }
 
   /** An empty file that is open for reading and writing. */
-  FileSystem.Created create(String name) {
+  public FileSystem.Created create(String name) {
     return fs.create(InodeId.ROOT, Name.of(name), 0644, O_RDWR, CALLER);
   }
 
-  InodeId make(String name, String content) {
+  public InodeId make(String name, String content) {
     return make(InodeId.ROOT, name, content);
   }
 
@@ -49,27 +49,27 @@ public final class Files {
     return created.attributes().inode();
   }
 
-  OpenFile open(InodeId inode, int flags) {
+  public OpenFile open(InodeId inode, int flags) {
     return fs.open(inode, flags, CALLER);
   }
 
-  Attributes lookup(String name) {
+  public Attributes lookup(String name) {
     return fs.lookup(InodeId.ROOT, Name.of(name));
   }
 
-  void unlink(String name) {
+  public void unlink(String name) {
     fs.unlink(InodeId.ROOT, Name.of(name));
   }
 
-  long size(InodeId inode) {
+  public long size(InodeId inode) {
     return fs.attributes(inode).size();
   }
 
-  void write(OpenFile file, long offset, String text) {
+  public void write(OpenFile file, long offset, String text) {
     send(file, offset, text, false);
   }
 
-  void append(OpenFile file, String text) {
+  public void append(OpenFile file, String text) {
     send(file, 0, text, true);
   }
 
@@ -132,7 +132,7 @@ public final class Files {
   }
 
   /** The error of an operation; empty if it succeeds. */
-  static Optional<Errno> refusal(Runnable operation) {
+  public static Optional<Errno> refusal(Runnable operation) {
     try {
       operation.run();
       return Optional.empty();

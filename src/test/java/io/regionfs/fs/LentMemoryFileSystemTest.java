@@ -9,6 +9,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.Regions;
+import io.regionfs.fs.options.Coherence;
+import io.regionfs.fs.options.FsOptions;
+import io.regionfs.fs.options.Lifetime;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;

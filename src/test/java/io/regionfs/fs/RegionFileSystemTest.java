@@ -8,6 +8,9 @@ import static io.regionfs.fs.Files.refusal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.fs.WatchedMetadata.Trap;
+import io.regionfs.fs.options.Coherence;
+import io.regionfs.fs.options.FsOptions;
+import io.regionfs.fs.options.Lifetime;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.AttributeChange.TimeChange;

@@ -62,7 +62,7 @@ public final class TestService implements AutoCloseable {
     return new Membership.Identity("node" + node, node, rpc, data, false, false);
   }
 
-  static InetSocketAddress loopback(int port) {
+  public static InetSocketAddress loopback(int port) {
     return new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
   }
 

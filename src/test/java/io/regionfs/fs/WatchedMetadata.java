@@ -16,11 +16,11 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** One node's metadata: knows what the service holds open for the node, and can step in. */
-final class WatchedMetadata implements InvocationHandler {
+public final class WatchedMetadata implements InvocationHandler {
   /** Something that happens, once, before or after a call of this name; it may throw. */
-  record Trap(String call, boolean after, Runnable action) {}
+  public record Trap(String call, boolean after, Runnable action) {}
 
-  final AtomicReference<@Nullable Trap> trap = new AtomicReference<>();
+  public final AtomicReference<@Nullable Trap> trap = new AtomicReference<>();
 
   /** Not 0: what the node says of its leases. */
   volatile long leasedNanos;
@@ -29,11 +29,11 @@ final class WatchedMetadata implements InvocationHandler {
   private final Set<InodeId> opens = ConcurrentHashMap.newKeySet();
   private final Set<InodeId> sessions = ConcurrentHashMap.newKeySet();
 
-  WatchedMetadata(Metadata service) {
+  public WatchedMetadata(Metadata service) {
     this.service = service;
   }
 
-  Metadata metadata() {
+  public Metadata metadata() {
     return (Metadata)
         Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {Metadata.class}, this);
   }

@@ -1,14 +1,14 @@
 package io.regionfs.nio;
 
 import io.regionfs.data.remote.OpenMemory;
-import io.regionfs.fs.Coherence;
 import io.regionfs.fs.EndlessLease;
 import io.regionfs.fs.FakeRegions;
 import io.regionfs.fs.FileSystem;
-import io.regionfs.fs.FsOptions;
-import io.regionfs.fs.Lifetime;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fs.TestService;
+import io.regionfs.fs.options.Coherence;
+import io.regionfs.fs.options.FsOptions;
+import io.regionfs.fs.options.Lifetime;
 import io.regionfs.meta.QuotaLimits;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;

@@ -7,7 +7,7 @@ import io.regionfs.client.Addresses;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.MountWords;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.fs.Coherence;
+import io.regionfs.fs.options.Coherence;
 import io.regionfs.verbs.disni.Pinning;
 import io.regionfs.verbs.lanes.LaneOptions;
 import java.net.InetSocketAddress;

@@ -1,8 +1,8 @@
 package io.regionfs.daemon.options;
 
-import io.regionfs.fs.Coherence;
-import io.regionfs.fs.FsOptions;
-import io.regionfs.fs.Lifetime;
+import io.regionfs.fs.options.Coherence;
+import io.regionfs.fs.options.FsOptions;
+import io.regionfs.fs.options.Lifetime;
 import io.regionfs.fuse.transport.Transport;
 import io.regionfs.model.UserInput;
 import java.time.Duration;

@@ -3,8 +3,8 @@ package io.regionfs.daemon.options;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.fs.Coherence;
-import io.regionfs.fs.Lifetime;
+import io.regionfs.fs.options.Coherence;
+import io.regionfs.fs.options.Lifetime;
 import io.regionfs.fuse.transport.Transport;
 import java.time.Duration;
 import java.util.List;

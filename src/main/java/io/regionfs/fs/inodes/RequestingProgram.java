@@ -1,0 +1,34 @@
+package io.regionfs.fs.inodes;
+
+import io.regionfs.meta.Requester;
+import io.regionfs.model.Caller;
+import io.regionfs.model.Credentials;
+import io.regionfs.model.ProtectedInode;
+import io.regionfs.posix.processes.ThreadCredentials;
+import org.jspecify.annotations.Nullable;
+
+/** A program of this host that waits for the answer to a request. */
+public record RequestingProgram(Caller caller) implements Requester {
+  @Override
+  public Credentials known() {
+    return caller.isSquashed()
+        ? Credentials.of(caller.uid(), caller.gid())
+        : Credentials.partly(caller.uid(), caller.gid());
+  }
+
+  @Override
+  public @Nullable Credentials complete() {
+    return caller.isSquashed()
+        ? known()
+        : ThreadCredentials.of(caller.pid(), caller.uid(), caller.gid());
+  }
+
+  /** Whether it is certain that the program has these rights. */
+  public boolean has(int rights, ProtectedInode inode) {
+    if (inode.permits(known(), rights)) {
+      return true;
+    }
+    Credentials all = complete();
+    return all != null && inode.permits(all, rights);
+  }
+}

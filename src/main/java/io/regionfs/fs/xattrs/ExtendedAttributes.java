@@ -1,0 +1,214 @@
+package io.regionfs.fs.xattrs;
+
+import io.regionfs.data.Regions;
+import io.regionfs.fs.inodes.EmptyFiles;
+import io.regionfs.fs.options.FsOptions;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Messages;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Caller;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * Extended attributes, xattr(7):
+ *
+ * <ul>
+ *   <li>The metadata service keeps {@code user.}, {@code trusted.}, {@code security.} and POSIX
+ *       ACLs. Other names below {@code system.} are not supported.
+ *   <li>The node itself answers for names that begin with {@code regionfs.} or {@code
+ *       user.regionfs.}. They are not listed.
+ *   <li>Reading or setting {@code regionfs.refresh} brings the mappings of the file up to date.
+ * </ul>
+ */
+public final class ExtendedAttributes {
+  private static final List<String> STORED =
+      List.of("user.", "trusted.", "security.", "system.posix_acl_");
+  private static final String USER = "user.";
+  private static final String OWN = "regionfs.";
+  private static final String FABRIC = "regionfs.fabric";
+  private static final String HOME = Metadata.HOME;
+  private static final String REPLICAS = Metadata.REPLICAS;
+  private static final String STRIPE = Metadata.STRIPE;
+  private static final String VERSION = "regionfs.version";
+  private static final String HOSTS = "regionfs.hosts";
+  private static final String REFRESH = "regionfs.refresh";
+  private static final String LIFETIME = "regionfs.lifetime";
+  private static final String EXPORTER = "regionfs.exporter";
+  private static final byte[] CACHE = Metadata.CACHE.getBytes(StandardCharsets.UTF_8);
+  private static final byte[] ORIGIN = Metadata.ORIGIN.getBytes(StandardCharsets.UTF_8);
+  private static final String SELINUX = "security.selinux";
+
+  private final Metadata metadata;
+  private final NodeId self;
+  private final FsOptions options;
+  private final Consumer<InodeId> refresh;
+  private final ExportAttributes exports;
+  private final HomeAttribute homes;
+  private final ReplicasAttribute replicas;
+  private final StripeAttribute stripes;
+  private final EvictionAttributes eviction;
+  private final SealAttribute seals;
+
+  /**
+   * @param refresh brings the mappings of a file up to date
+   */
+  public ExtendedAttributes(
+      Metadata metadata,
+      NodeId self,
+      FsOptions options,
+      ExportAttributes exports,
+      SealAttribute seals,
+      HomeAttribute homes,
+      Regions regions,
+      EmptyFiles emptyFiles,
+      Consumer<InodeId> refresh) {
+    this.exports = exports;
+    this.seals = seals;
+    this.homes = homes;
+    this.replicas = new ReplicasAttribute(metadata, regions, emptyFiles);
+    this.stripes = new StripeAttribute(metadata);
+    this.eviction = new EvictionAttributes(metadata);
+    this.refresh = refresh;
+    this.metadata = metadata;
+    this.self = self;
+    this.options = options;
+  }
+
+  public byte[] get(InodeId inode, byte[] name) {
+    String text = text(name);
+    return switch (plain(text)) {
+      case FABRIC -> fabric(inode).getBytes(StandardCharsets.UTF_8);
+      case HOME -> homes.get(inode);
+      case HOSTS -> homes.lenders();
+      case VERSION -> version(inode).getBytes(StandardCharsets.UTF_8);
+      case REPLICAS -> replicas.get(inode);
+      case STRIPE -> stripes.get(inode);
+      case Metadata.EVICT, Metadata.TTL, Metadata.PINNED -> eviction.get(inode, plain(text));
+      case Metadata.SEALED -> seals.get(inode);
+      case Metadata.CACHE -> Messages.originOf(metadata.xattr(inode, CACHE));
+      case Metadata.ORIGIN -> Messages.pathAtOrigin(metadata.xattr(inode, ORIGIN));
+      case Metadata.WRITABLE_CACHE ->
+          new byte[] {(byte) (Messages.isWritable(metadata.xattr(inode, CACHE)) ? '1' : '0')};
+      case Metadata.INODE -> Long.toString(inode.value()).getBytes(StandardCharsets.UTF_8);
+      case LIFETIME -> exports.lifetime(inode);
+      case EXPORTER -> exports.exporter(inode);
+      case REFRESH -> {
+        refresh.accept(inode);
+        yield new byte[0];
+      }
+      case SELINUX -> label(inode, name);
+      default -> {
+        requireStored(text);
+        yield metadata.xattr(inode, name);
+      }
+    };
+  }
+
+  /** Empty during a write session, which lasts as long as any descriptor or mapping can write. */
+  private String version(InodeId inode) {
+    Attributes file = metadata.attributes(inode);
+    if (file.atHome()) {
+      return "";
+    }
+    if (file.storage().dataVersion() == 0) {
+      throw new FsException(Errno.ENODATA, "the inode has no version");
+    }
+    return inode.value() + "-" + Long.toHexString(file.storage().dataVersion());
+  }
+
+  /**
+   * The SELinux label. If there is none, the answer is EOPNOTSUPP, as on NFS, because {@code ls -l}
+   * then does not ask for the label of each file.
+   */
+  private byte[] label(InodeId inode, byte[] name) {
+    try {
+      return metadata.xattr(inode, name);
+    } catch (FsException e) {
+      throw e.errno() == Errno.ENODATA
+          ? new FsException(Errno.EOPNOTSUPP, "the inode has no label", e)
+          : e;
+    }
+  }
+
+  public List<byte[]> names(InodeId inode) {
+    return metadata.xattrNames(inode).stream().filter(name -> !text(name).startsWith(OWN)).toList();
+  }
+
+  public void set(InodeId inode, byte[] name, byte[] value, int flags, Caller caller) {
+    switch (plain(text(name))) {
+      case REFRESH -> refresh.accept(inode);
+      case LIFETIME -> exports.setLifetime(inode, value, caller);
+      case HOME -> homes.set(inode, value, flags);
+      case REPLICAS -> replicas.set(inode, value, flags);
+      case STRIPE -> stripes.set(inode, value, flags);
+      case Metadata.EVICT, Metadata.TTL, Metadata.PINNED ->
+          eviction.set(inode, plain(text(name)), value, flags, caller);
+      case Metadata.SEALED -> seals.set(inode, value);
+      default -> {
+        requireChangeable(name);
+        metadata.setXattr(inode, name, value, flags);
+      }
+    }
+  }
+
+  public void remove(InodeId inode, byte[] name) {
+    switch (plain(text(name))) {
+      case HOME -> homes.remove(inode);
+      case REPLICAS -> replicas.remove(inode);
+      case STRIPE -> stripes.remove(inode);
+      case Metadata.EVICT, Metadata.TTL, Metadata.PINNED ->
+          eviction.remove(inode, plain(text(name)));
+      case Metadata.SEALED -> seals.remove(inode);
+      default -> {
+        requireChangeable(name);
+        metadata.removeXattr(inode, name);
+      }
+    }
+  }
+
+  /**
+   * What carries a file's bytes between this host and the file's home. For other inodes, what this
+   * host uses.
+   */
+  private String fabric(InodeId inode) {
+    Attributes attributes = metadata.attributes(inode);
+    if (attributes.type() != FileType.FILE || attributes.hasOrigin()) {
+      return options.fabric();
+    }
+    if (attributes.home().equals(self)) {
+      return "local; other hosts by " + options.fabric();
+    }
+    ClusterNode home = metadata.node(attributes.home());
+    return options.fabric() + "; home " + home.name() + ": " + home.fabric();
+  }
+
+  private static void requireChangeable(byte[] name) {
+    String text = text(name);
+    if (plain(text).startsWith(OWN)) {
+      throw new FsException(Errno.EPERM, text + " cannot be changed");
+    }
+    requireStored(text);
+  }
+
+  private static void requireStored(String name) {
+    if (STORED.stream().noneMatch(name::startsWith)) {
+      throw new FsException(Errno.EOPNOTSUPP, "attribute " + name);
+    }
+  }
+
+  private static String plain(String name) {
+    return name.startsWith(USER + OWN) ? name.substring(USER.length()) : name;
+  }
+
+  private static String text(byte[] name) {
+    return new String(name, StandardCharsets.UTF_8);
+  }
+}

@@ -1,0 +1,131 @@
+package io.regionfs.fs.xattrs;
+
+import io.regionfs.data.Regions;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
+import io.regionfs.model.UserInput;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/**
+ * The attribute {@code regionfs.home}. Of a file, it is the host that has the bytes, and setting it
+ * moves them. Of a directory, it says where files that are made in it have their home: see {@link
+ * HomeChoice}.
+ */
+public final class HomeAttribute {
+  private static final byte[] NAME = Metadata.HOME.getBytes(StandardCharsets.UTF_8);
+
+  private final Metadata metadata;
+  private final Regions regions;
+  private final NodeId self;
+  private final HomeChoice choice;
+
+  public HomeAttribute(Metadata metadata, Regions regions, NodeId self, HomeChoice choice) {
+    this.choice = choice;
+    this.regions = regions;
+    this.self = self;
+    this.metadata = metadata;
+  }
+
+  byte[] get(InodeId inode) {
+    Attributes attributes = metadata.attributes(inode);
+    if (attributes.hasOrigin()) {
+      throw new FsException(Errno.ENODATA, "a file of a cache has no home");
+    }
+    return switch (attributes.type()) {
+      case FILE -> metadata.node(attributes.home()).name().getBytes(StandardCharsets.UTF_8);
+      case DIRECTORY -> metadata.xattr(inode, NAME);
+      default -> throw new FsException(Errno.ENODATA, "only files and directories have a home");
+    };
+  }
+
+  /** The possible homes, a line for each: "here" or "there", its free bytes, and its name. */
+  byte[] lenders() {
+    return metadata.nodes().stream()
+        .filter(ClusterNode::mayTakeFiles)
+        .map(
+            node ->
+                (node.id().equals(self) ? "here " : "there ")
+                    + node.freeBytes()
+                    + " "
+                    + node.name()
+                    + "\n")
+        .collect(Collectors.joining())
+        .getBytes(StandardCharsets.UTF_8);
+  }
+
+  /** EPERM if the inode is neither file nor directory. EINVAL for a host that is not known. */
+  void set(InodeId inode, byte[] value, int flags) {
+    String home = parse(new String(value, StandardCharsets.UTF_8));
+    Attributes attributes = metadata.attributes(inode);
+    if (attributes.type() == FileType.FILE) {
+      move(attributes, hostFor(home));
+    } else {
+      requireDirectory(inode);
+      metadata.setXattr(inode, NAME, home.getBytes(StandardCharsets.UTF_8), flags);
+    }
+  }
+
+  /** A keyword, or a host's name as the cluster spells it. */
+  private String parse(String typed) {
+    List<String> known = new ArrayList<>(List.of(HomeChoice.HERE, HomeChoice.EMPTIEST));
+    if (!known.contains(UserInput.strip(typed))) {
+      metadata.nodes().stream().map(ClusterNode::name).sorted().forEach(known::add);
+    }
+    String home = UserInput.hostName(typed, known);
+    if (!known.contains(home)) {
+      throw AttributeRefusal.of(
+          Metadata.HOME, Errno.EINVAL, "'" + home + "' is none of " + String.join(", ", known));
+    }
+    return home;
+  }
+
+  private NodeId hostFor(String wish) {
+    if (wish.equals(HomeChoice.EMPTIEST)) {
+      return choice.emptiestOfAll();
+    }
+    return metadata.nodes().stream()
+        .filter(
+            node ->
+                wish.equals(HomeChoice.HERE) ? node.id().equals(self) : node.name().equals(wish))
+        .filter(ClusterNode::isLender)
+        .map(ClusterNode::id)
+        .findAny()
+        .orElseThrow(
+            () ->
+                AttributeRefusal.of(
+                    Metadata.HOME, Errno.ENOSPC, "'" + wish + "' lends no memory now"));
+  }
+
+  private void move(Attributes file, NodeId to) {
+    if (file.hasOrigin()) {
+      throw AttributeRefusal.of(Metadata.HOME, Errno.EROFS, "a file of a cache has no home");
+    }
+    if (file.layout().hasSeveralParts()) {
+      throw AttributeRefusal.of(
+          Metadata.HOME, Errno.EPERM, "the parts of the file have several homes");
+    }
+    if (!file.home().equals(to)) {
+      regions.move(file.inode(), file.home(), to);
+    }
+  }
+
+  /** EPERM if the inode is no directory. */
+  void remove(InodeId inode) {
+    requireDirectory(inode);
+    metadata.removeXattr(inode, NAME);
+  }
+
+  private void requireDirectory(InodeId inode) {
+    AttributeRefusal.unlessDirectory(
+        metadata.attributes(inode), Metadata.HOME, "a file always has a home");
+  }
+}

@@ -1,0 +1,96 @@
+package io.regionfs.fs.xattrs;
+
+import io.regionfs.fs.inodes.DeferredCloses;
+import io.regionfs.fs.inodes.OpenInode;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.Seal;
+import io.regionfs.model.UserInput;
+import io.regionfs.threads.Environment;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The attribute {@code regionfs.sealed}: "1" on a sealed file and on a directory that seals its new
+ * files, "pending" on a file that is sealed at its last close.
+ */
+public final class SealAttribute {
+  private static final byte[] NAME = Metadata.SEALED.getBytes(StandardCharsets.UTF_8);
+  private static final String SEALED = "1";
+  private static final String PENDING = "pending";
+
+  /**
+   * close(2) returns before the kernel tells the node, and {@link DeferredCloses} holds closes
+   * back. So a file may seem open for this long after a program has closed it.
+   */
+  private static final long CLOSING_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
+
+  private final Environment environment;
+  private final Metadata metadata;
+  private final DeferredCloses closes;
+
+  public SealAttribute(Environment environment, Metadata metadata, DeferredCloses closes) {
+    this.environment = environment;
+    this.metadata = metadata;
+    this.closes = closes;
+  }
+
+  byte[] get(InodeId inode) {
+    String stored = new String(metadata.xattr(inode, NAME), StandardCharsets.UTF_8);
+    return (stored.equals(SEALED) ? SEALED : PENDING).getBytes(StandardCharsets.UTF_8);
+  }
+
+  /**
+   * Takes a switch, and both values that {@link #get} returns, so that a copy can get its
+   * original's.
+   */
+  void set(InodeId inode, byte[] value) {
+    String text = new String(value, StandardCharsets.UTF_8);
+    boolean seals =
+        UserInput.is(text, PENDING)
+            || UserInput.truth(text)
+                .orElseThrow(
+                    () -> AttributeRefusal.of(Metadata.SEALED, Errno.EINVAL, "it can be 1 or 0"));
+    if (!seals) {
+      removeIfSet(inode);
+      return;
+    }
+    closes.sendAll();
+    if (!metadata.attributes(inode).isSealed()) {
+      metadata.setXattr(inode, NAME, SEALED.getBytes(StandardCharsets.UTF_8), 0);
+      awaitLastClose(inode);
+    }
+  }
+
+  void remove(InodeId inode) {
+    metadata.removeXattr(inode, NAME);
+  }
+
+  private void removeIfSet(InodeId inode) {
+    try {
+      remove(inode);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENODATA) {
+        throw e;
+      }
+    }
+  }
+
+  /** Waits for a close that may be on its way, and that would seal the file. */
+  public void awaitLastClose(InodeId file) {
+    long start = environment.nanos();
+    for (long pause = 1;
+        metadata.attributes(file).seal() == Seal.PENDING
+            && environment.nanos() - start < CLOSING_NANOS;
+        pause *= 2) {
+      try {
+        environment.sleep(Duration.ofMillis(Math.min(pause, 32)));
+      } catch (InterruptedException e) {
+        throw OpenInode.interrupted(file, e);
+      }
+    }
+  }
+}
