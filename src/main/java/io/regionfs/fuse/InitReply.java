@@ -45,7 +45,7 @@ final class InitReply {
   /** A read through the page cache first asks for expired attributes: {@link PageCache}. */
   static final long AUTO_INVAL_DATA = 1L << 12;
 
-  /** Listings may bring attributes ({@link ListedEntries}); the kernel chooses which ones. */
+  /** Listings may bring attributes ({@code ListedEntries}); the kernel chooses which ones. */
   private static final long READDIRPLUS = 1L << 13 | 1L << 14;
 
   private static final long ASYNC_DIO = 1L << 15;
@@ -63,7 +63,7 @@ final class InitReply {
   /** Requests say which privileges of a file to remove, see {@link FileSystem#killsPrivileges}. */
   private static final long HANDLE_KILLPRIV_V2 = 1L << 28;
 
-  /** SETXATTR says whether to clear the set-group-id bit, see {@link XattrHandlers}. */
+  /** SETXATTR says whether to clear the set-group-id bit, see {@code XattrHandlers}. */
   private static final long SETXATTR_EXT = 1L << 29;
 
   private static final long INIT_EXT = 1L << 30;

@@ -1,11 +1,9 @@
 /**
- * Mounts the filesystem, and answers the kernel's FUSE requests with calls of {@link
- * io.regionfs.fs.FileSystem}. libfuse 2, bound by jnr-fuse, mounts ({@code FuseSession}). The
- * threads of {@code WorkerPool} receive the requests. {@code Dispatcher} and its handlers answer
- * them by inode number.
+ * Mounts the filesystem, and hands a mount over to the next process. libfuse 2, bound by jnr-fuse,
+ * mounts ({@code FuseSession}). The threads of {@code transport} receive the kernel's requests, and
+ * {@code RequestService} passes them to {@code handlers}.
  *
- * <p>Invariant: every request gets exactly one reply, and an unexpected exception is EIO, never
- * success.
+ * <p>Invariant: a mount serves requests from when {@link io.regionfs.fuse.FuseMount#mount} returns.
  */
 @NullMarked
 package io.regionfs.fuse;

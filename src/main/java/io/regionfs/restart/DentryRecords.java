@@ -14,7 +14,7 @@ public final class DentryRecords {
 
   private final RecordTable table;
 
-  /** The fields are those of {@code fuse.KernelDirectories}. */
+  /** The fields are those of {@code fuse.races.KernelDirectories}. */
   public record Saved(int slot, InodeId nodeId, InodeId parent, long place, int state) {}
 
   DentryRecords(RecordTable table) {

@@ -13,14 +13,14 @@ import java.nio.file.Path;
 import java.time.Instant;
 
 /** The bytes of one file as a file of tmpfs without a name, which the kernel may use itself. */
-class BackedFile implements FileBytes, BackingFile {
+public class BackedFile implements FileBytes, BackingFile {
   private static final int O_TMPFILE = 020200000;
   private static final int SEEK_END = 2;
   private static final LibC LIBC = LibC.INSTANCE;
 
   private final int fd;
 
-  BackedFile() {
+  public BackedFile() {
     this.fd = LIBC.open("/dev/shm", O_TMPFILE | LibC.O_RDWR | LibC.O_CLOEXEC, 0600);
     check(fd);
   }

@@ -37,7 +37,7 @@ public final class FakeChannel implements FuseChannel {
   public volatile Runnable duringNotice = () -> {};
 
   /** What {@link #send} says: whether the kernel still wants replies. */
-  volatile boolean wanted = true;
+  public volatile boolean wanted = true;
 
   public void request(RequestBuilder request) {
     try (AnonymousBuffer buffer = new AnonymousBuffer(FuseLimits.BUFFER_BYTES)) {
@@ -94,7 +94,7 @@ public final class FakeChannel implements FuseChannel {
   }
 
   /** Files that were given away, by their id; a descriptor that is not positive is refused. */
-  final Map<Integer, Integer> backings = new ConcurrentHashMap<>();
+  public final Map<Integer, Integer> backings = new ConcurrentHashMap<>();
 
   private final AtomicInteger lastBacking = new AtomicInteger();
 
@@ -116,7 +116,7 @@ public final class FakeChannel implements FuseChannel {
   }
 
   /** The next reply, or null if there is none now. */
-  @Nullable ByteBuffer reply() {
+  public @Nullable ByteBuffer reply() {
     return replies.poll();
   }
 

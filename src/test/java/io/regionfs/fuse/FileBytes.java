@@ -5,7 +5,7 @@ import io.regionfs.model.FallocateMode;
 import java.time.Instant;
 
 /** The bytes of one file of {@link MemoryFileSystem}. Safe for use by many threads. */
-interface FileBytes {
+public interface FileBytes {
   long size();
 
   long allocatedBytes();

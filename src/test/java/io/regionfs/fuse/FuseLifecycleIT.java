@@ -68,7 +68,7 @@ class FuseLifecycleIT extends FuseMountFixture {
   }
 
   @Override
-  FuseOptions options() {
+  public FuseOptions options() {
     return FuseOptions.defaults().withMaxThreads(2);
   }
 

@@ -18,18 +18,18 @@ import org.junit.jupiter.api.io.TempDir;
   "NullAway.Init", // JUnit sets up what the fields hold
   "MustBeClosedChecker" // nothingIsLeft closes it
 })
-abstract class FuseMountFixture {
-  @TempDir Path directory;
-  final MemoryFileSystem fileSystem = fileSystem();
-  FuseMount mount;
-  MountShell shell;
+public abstract class FuseMountFixture {
+  @TempDir public Path directory;
+  public final MemoryFileSystem fileSystem = fileSystem();
+  public FuseMount mount;
+  public MountShell shell;
 
   /** What to mount. */
   MemoryFileSystem fileSystem() {
     return new MemoryFileSystem();
   }
 
-  FuseOptions options() {
+  public FuseOptions options() {
     return FuseOptions.defaults();
   }
 

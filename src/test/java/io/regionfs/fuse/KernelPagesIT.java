@@ -37,7 +37,7 @@ class KernelPagesIT extends FuseMountFixture {
   private static final long BYTES = PAGES * 4096L;
 
   @Override
-  FuseOptions options() {
+  public FuseOptions options() {
     return FuseOptions.defaults().withMaxThreads(2);
   }
 

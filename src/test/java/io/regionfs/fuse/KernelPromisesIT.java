@@ -8,6 +8,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.cache.TestCaches;
+import io.regionfs.fuse.handlers.Dispatcher;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.protocol.Opcode;

@@ -52,16 +52,16 @@ public class MemoryFileSystem implements FileSystem {
   public final AtomicInteger buffersOut = new AtomicInteger();
 
   /** Files and directories that are open. */
-  final AtomicInteger opensOut = new AtomicInteger();
+  public final AtomicInteger opensOut = new AtomicInteger();
 
   /** What privileges were to go, by each change that says so. */
-  final ConcurrentLinkedQueue<Kill> kills = new ConcurrentLinkedQueue<>();
+  public final ConcurrentLinkedQueue<Kill> kills = new ConcurrentLinkedQueue<>();
 
   /** Of the last open. */
-  volatile int openFlags;
+  public volatile int openFlags;
 
   /** New files cannot be opened. */
-  volatile boolean lostWhenMade;
+  public volatile boolean lostWhenMade;
 
   /** Requests that filled pages of the kernel, and that brought them back. */
   final AtomicInteger pageReads = new AtomicInteger();
@@ -76,7 +76,7 @@ public class MemoryFileSystem implements FileSystem {
   final AtomicInteger calls = new AtomicInteger();
 
   /** What the mount said last; false before. */
-  volatile boolean passThroughUsable;
+  public volatile boolean passThroughUsable;
 
   private volatile @Nullable ForgetListener listener;
   private final Map<InodeId, MemoryInode> inodes = new HashMap<>();
@@ -89,7 +89,7 @@ public class MemoryFileSystem implements FileSystem {
   }
 
   /** The bytes of a file; a {@link BackingFile} may be used by the kernel itself. */
-  FileBytes newFile() {
+  public FileBytes newFile() {
     return new MemoryFile();
   }
 

@@ -13,7 +13,7 @@ final class MemoryMount {
     MemoryFileSystem fileSystem =
         new MemoryFileSystem() {
           @Override
-          FileBytes newFile() {
+          public FileBytes newFile() {
             return args.length > 1 ? new BackedFile() : new MemoryFile();
           }
         };

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 
 /** Runs shell commands in a directory. */
-final class MountShell {
+public final class MountShell {
   private static final int SECONDS = 120;
 
   private final Path directory;
@@ -17,10 +17,10 @@ final class MountShell {
     this.directory = directory;
   }
 
-  record Result(int status, String output) {}
+  public record Result(int status, String output) {}
 
   /** Standard output and error of a command, however it ends. */
-  Result run(String command) {
+  public Result run(String command) {
     try {
       Process process = start(command);
       String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
@@ -38,7 +38,7 @@ final class MountShell {
   }
 
   /** The output of a command that has to succeed. */
-  String sh(String command) {
+  public String sh(String command) {
     Result result = run(command);
     if (result.status != 0) {
       throw new AssertionError(command + " ended with " + result.status + ": " + result.output);
@@ -53,7 +53,7 @@ final class MountShell {
         .start();
   }
 
-  static boolean has(String program) {
+  public static boolean has(String program) {
     return new MountShell(Path.of("/")).run("command -v " + program).status == 0;
   }
 }

@@ -45,7 +45,7 @@ class PassThroughIT extends FuseMountFixture {
   MemoryFileSystem fileSystem() {
     return new MemoryFileSystem() {
       @Override
-      FileBytes newFile() {
+      public FileBytes newFile() {
         return refusable ? new Refused() : new BackedFile();
       }
     };

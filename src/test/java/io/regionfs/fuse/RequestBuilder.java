@@ -8,9 +8,9 @@ import java.nio.charset.StandardCharsets;
 /** Builds requests as the kernel would. */
 public final class RequestBuilder {
   static final int HEADER_BYTES = 40;
-  static final int UID = 1000;
-  static final int GID = 1001;
-  static final int PID = 4711;
+  public static final int UID = 1000;
+  public static final int GID = 1001;
+  public static final int PID = 4711;
 
   private final ByteBuffer bytes = ByteBuffer.allocate(1 << 21).order(ByteOrder.nativeOrder());
 

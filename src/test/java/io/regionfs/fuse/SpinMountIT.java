@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Tag;
 @Tag("full")
 class SpinMountIT extends FuseMountIT {
   @Override
-  FuseOptions options() {
+  public FuseOptions options() {
     return super.options().withTransport(Transport.SPIN);
   }
 }

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Tag("full")
 class TransportSelectionIT extends FuseMountFixture {
   @Override
-  FuseOptions options() {
+  public FuseOptions options() {
     return FuseOptions.defaults().withTransport(Transport.AUTO);
   }
 

@@ -2,6 +2,7 @@ package io.regionfs.fuse;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.fuse.handlers.LocksIT;
 import io.regionfs.fuse.transport.Transport;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -12,13 +13,13 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Tag("full")
 class UringLocksIT extends LocksIT {
   @Override
-  FuseOptions options() {
+  public FuseOptions options() {
     return super.options().withTransport(Transport.URING);
   }
 
   /** The kernel wants each answer in the lane of the request, so each who waits holds a thread. */
   @Override
-  int fewThreads() {
+  public int fewThreads() {
     return 200 + 20;
   }
 

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Tag("full")
 class UringMountIT extends FuseMountIT {
   @Override
-  FuseOptions options() {
+  public FuseOptions options() {
     return super.options().withTransport(Transport.URING);
   }
 

@@ -1,0 +1,125 @@
+package io.regionfs.fuse.handlers;
+
+import io.regionfs.fs.FileSystem;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.fuse.cache.KernelCaches;
+import io.regionfs.fuse.protocol.Reply;
+import io.regionfs.fuse.protocol.Request;
+import io.regionfs.fuse.protocol.RequestLayout.Create;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
+import io.regionfs.model.FsException;
+import io.regionfs.posix.LibC;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Handles the requests that make a file and open it. */
+final class CreateHandlers {
+  private static final Logger LOG = LoggerFactory.getLogger(CreateHandlers.class);
+
+  private static final int PERMISSION_BITS = 07777;
+  private static final int STICKY = 01000;
+  private static final int CREATE_ATTEMPTS = 10;
+
+  private final FileSystem fileSystem;
+  private final KernelCaches caches;
+  private final FileHandlers files;
+
+  /** The caller closes the parameters. */
+  CreateHandlers(FileSystem fileSystem, KernelCaches caches, FileHandlers files) {
+    this.fileSystem = fileSystem;
+    this.caches = caches;
+    this.files = files;
+  }
+
+  /**
+   * @param restartable whether the kernel would repeat the call after ESTALE
+   */
+  void create(Request in, Reply out, boolean restartable) {
+    int flags = in.int32(Create.FLAGS);
+    for (int attempt = 1; ; attempt++) {
+      long mark = caches.mark(in.nodeId());
+      try {
+        files.sendCreated(in, out, in.name(Create.NAME), mark, createNew(in, flags));
+        return;
+      } catch (FsException e) {
+        if (restartable || e.errno() != Errno.ESTALE || attempt == CREATE_ATTEMPTS) {
+          throw e;
+        }
+        if (openExisting(in, out, e)) {
+          return;
+        }
+      }
+    }
+  }
+
+  /**
+   * Answers a CREATE with the file that has the name already. The kernel checks no permission of
+   * it, so this is refused unless the program certainly may open it. In a sticky directory, Linux
+   * may protect programs from files of other users.
+   *
+   * @return false if the name is gone again
+   */
+  private boolean openExisting(Request in, Reply out, FsException refusal) {
+
+    int flags = in.int32(Create.FLAGS);
+    Attributes found;
+    OpenFile file;
+    try {
+      found = fileSystem.lookup(in.node(), in.name(Create.NAME));
+      if (found.type() == FileType.DIRECTORY) {
+        fileSystem.forgotten(found.inode(), 1); // the kernel does not hear of this lookup
+        throw new FsException(Errno.EISDIR, "made by another host meanwhile", refusal);
+      }
+      if (found.type() != FileType.FILE
+          || !fileSystem.permits(found, in.caller(), RootSquash.wantedBy(flags))
+          || (found.uid() != in.caller().uid()
+              && (fileSystem.attributes(in.node()).mode() & STICKY) != 0)) {
+        throw refusal;
+      }
+      file = fileSystem.open(found.inode(), flags | FileSystem.OPEN_KILLS, in.caller());
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return false;
+    }
+    files.sendExisting(in, out, found.inode(), file);
+    return true;
+  }
+
+  /**
+   * Creates a file. Another host may have made the name since the kernel looked it up. Without
+   * O_EXCL this is not an error, but the kernel has not checked the permissions of the file that is
+   * there now. So the answer is ESTALE, which makes the kernel look up the name again.
+   *
+   * <p>With O_EXCL, the kernel must not do that: it would find the name that this request has made,
+   * and tell the program that somebody else has made it. So ESTALE, which only comes after the name
+   * was made, becomes EIO.
+   */
+  private FileSystem.Created createNew(Request in, int flags) {
+    try {
+      int mode = in.int32(Create.MODE) & PERMISSION_BITS;
+      return fileSystem.create(
+          in.node(), in.name(Create.NAME), mode, flags, in.caller(Create.UMASK));
+    } catch (FsException e) {
+      if (e.errno() == Errno.EEXIST && (flags & LibC.O_EXCL) == 0) {
+        throw new FsException(Errno.ESTALE, "made by another host meanwhile", e);
+      }
+      if (e.errno() == Errno.ESTALE && (flags & LibC.O_EXCL) != 0) {
+        LOG.warn("A file was made and cannot be opened: EIO", e);
+        throw new FsException(Errno.EIO, "made, but cannot be opened", e);
+      }
+      throw e;
+    }
+  }
+
+  /** O_TMPFILE. The request has the layout of CREATE, with a name that has no meaning. */
+  void tmpfile(Request in, Reply out) {
+    int mode = in.int32(Create.MODE) & PERMISSION_BITS;
+    FileSystem.Created created =
+        fileSystem.createUnnamed(in.node(), mode, in.int32(Create.FLAGS), in.caller(Create.UMASK));
+    files.sendCreated(in, out, null, KernelCaches.NOT_LEASED, created);
+  }
+}
