@@ -1,6 +1,6 @@
 package io.regionfs.delegation;
 
-import io.regionfs.metaserver.state.QuotaScope;
+import io.regionfs.metaserver.state.records.QuotaScope;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.HostAllowanceList;

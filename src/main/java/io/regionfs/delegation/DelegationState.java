@@ -6,7 +6,7 @@ import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.Trait;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.DelegatedNamespace;
-import io.regionfs.metaserver.state.Footprint;
+import io.regionfs.metaserver.state.commands.Footprint;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;

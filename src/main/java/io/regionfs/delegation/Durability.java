@@ -3,7 +3,7 @@ package io.regionfs.delegation;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.Trait;
 import io.regionfs.metaserver.state.DelegatedNamespace;
-import io.regionfs.metaserver.state.Delegations;
+import io.regionfs.metaserver.state.records.Delegations;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import java.util.List;

@@ -4,7 +4,7 @@ import io.regionfs.delegation.AllowanceLedger.Account;
 import io.regionfs.delegation.AllowanceLedger.Amount;
 import io.regionfs.meta.AllowanceService.Allowance;
 import io.regionfs.metaserver.state.DelegatedNamespace;
-import io.regionfs.metaserver.state.QuotaScope;
+import io.regionfs.metaserver.state.records.QuotaScope;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.RequestAllowance;
 import io.regionfs.proto.SetAttributes;

@@ -1,7 +1,7 @@
 package io.regionfs.delegation;
 
-import io.regionfs.metaserver.state.Delegations;
 import io.regionfs.metaserver.state.PrivateInodes;
+import io.regionfs.metaserver.state.records.Delegations;
 import io.regionfs.proto.Delegated;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -2,8 +2,8 @@ package io.regionfs.metaserver;
 
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.ChangedName;
-import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.Namespace;
+import io.regionfs.metaserver.state.commands.FixedReplies;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.LookupQuery;
 import io.regionfs.proto.Query;

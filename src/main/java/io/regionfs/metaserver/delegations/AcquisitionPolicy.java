@@ -2,8 +2,8 @@ package io.regionfs.metaserver.delegations;
 
 import io.regionfs.meta.Description;
 import io.regionfs.metaserver.state.AcquisitionChoice;
-import io.regionfs.metaserver.state.Footprint;
 import io.regionfs.metaserver.state.Namespace;
+import io.regionfs.metaserver.state.commands.Footprint;
 import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Acquired;
 import io.regionfs.proto.Create;

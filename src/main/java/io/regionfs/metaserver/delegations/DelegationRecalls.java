@@ -1,7 +1,7 @@
 package io.regionfs.metaserver.delegations;
 
-import io.regionfs.metaserver.state.FixedReplies;
-import io.regionfs.metaserver.state.LegacyLockRights;
+import io.regionfs.metaserver.state.commands.FixedReplies;
+import io.regionfs.metaserver.state.records.LegacyLockRights;
 import io.regionfs.metaserver.term.Term;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Operation;

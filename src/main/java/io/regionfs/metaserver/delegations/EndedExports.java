@@ -1,6 +1,6 @@
 package io.regionfs.metaserver.delegations;
 
-import io.regionfs.metaserver.state.FixedReplies;
+import io.regionfs.metaserver.state.commands.FixedReplies;
 import io.regionfs.metaserver.term.Alarm;
 import io.regionfs.metaserver.term.Proposals;
 import io.regionfs.metaserver.term.Term;

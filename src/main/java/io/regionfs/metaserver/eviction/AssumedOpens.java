@@ -4,7 +4,7 @@ import io.regionfs.metaserver.members.Leases;
 import io.regionfs.metaserver.state.EndangeredFiles;
 import io.regionfs.metaserver.state.EvictionIndex;
 import io.regionfs.metaserver.state.Namespace;
-import io.regionfs.metaserver.state.Nodes;
+import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.metaserver.term.Term;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

@@ -3,7 +3,7 @@ package io.regionfs.metaserver.eviction;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.metaserver.state.EvictionIndex;
 import io.regionfs.metaserver.state.EvictionSweep;
-import io.regionfs.metaserver.state.Nodes;
+import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.metaserver.term.Passes;
 import io.regionfs.metaserver.term.Proposals;
 import io.regionfs.metaserver.term.Term;

@@ -1,7 +1,7 @@
 package io.regionfs.metaserver.leases;
 
-import io.regionfs.metaserver.state.Footprint;
 import io.regionfs.metaserver.state.Namespace;
+import io.regionfs.metaserver.state.commands.Footprint;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.Query;

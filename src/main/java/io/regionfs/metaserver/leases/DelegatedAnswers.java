@@ -1,6 +1,6 @@
 package io.regionfs.metaserver.leases;
 
-import io.regionfs.metaserver.state.Delegations;
+import io.regionfs.metaserver.state.records.Delegations;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.ListQuery;

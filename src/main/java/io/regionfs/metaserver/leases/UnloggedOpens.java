@@ -3,7 +3,7 @@ package io.regionfs.metaserver.leases;
 import io.regionfs.meta.Description;
 import io.regionfs.metaserver.state.EndangeredFiles;
 import io.regionfs.metaserver.state.Namespace;
-import io.regionfs.metaserver.state.Nodes;
+import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.metaserver.term.Proposals;
 import io.regionfs.metaserver.term.Term;
 import io.regionfs.proto.Acquired;

@@ -2,10 +2,10 @@ package io.regionfs.metaserver.locks;
 
 import io.regionfs.metaserver.locks.LockQueue.Ask;
 import io.regionfs.metaserver.locks.LockQueue.Kind;
-import io.regionfs.metaserver.state.FixedReplies;
-import io.regionfs.metaserver.state.LegacyLockCommands;
-import io.regionfs.metaserver.state.LockMarks;
-import io.regionfs.metaserver.state.LockOwner;
+import io.regionfs.metaserver.state.commands.FixedReplies;
+import io.regionfs.metaserver.state.commands.LegacyLockCommands;
+import io.regionfs.metaserver.state.records.LockMarks;
+import io.regionfs.metaserver.state.records.LockOwner;
 import io.regionfs.metaserver.term.Term;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.FileLock;

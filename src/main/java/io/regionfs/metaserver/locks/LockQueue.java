@@ -1,6 +1,6 @@
 package io.regionfs.metaserver.locks;
 
-import io.regionfs.metaserver.state.LockOwner;
+import io.regionfs.metaserver.state.records.LockOwner;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.Reply;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package io.regionfs.metaserver.locks;
 
 import io.regionfs.metaserver.locks.LockQueue.Ask;
-import io.regionfs.metaserver.state.LockOwner;
+import io.regionfs.metaserver.state.records.LockOwner;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Deque;

@@ -2,8 +2,8 @@ package io.regionfs.metaserver.locks;
 
 import io.regionfs.metaserver.delegations.DelegationRecalls;
 import io.regionfs.metaserver.log.LogFullException;
-import io.regionfs.metaserver.state.FixedReplies;
-import io.regionfs.metaserver.state.LockMarks;
+import io.regionfs.metaserver.state.commands.FixedReplies;
+import io.regionfs.metaserver.state.records.LockMarks;
 import io.regionfs.metaserver.term.Proposals;
 import io.regionfs.metaserver.term.Term;
 import io.regionfs.model.Errno;

@@ -2,7 +2,7 @@ package io.regionfs.metaserver.members;
 
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.Namespace.Unsettled;
-import io.regionfs.metaserver.state.Nodes;
+import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.metaserver.term.NodeCalls;
 import io.regionfs.metaserver.term.Passes;
 import io.regionfs.metaserver.term.Proposals;

@@ -1,8 +1,8 @@
 package io.regionfs.metaserver.members;
 
-import io.regionfs.metaserver.state.FixedReplies;
 import io.regionfs.metaserver.state.Namespace;
-import io.regionfs.metaserver.state.Nodes;
+import io.regionfs.metaserver.state.commands.FixedReplies;
+import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.FileLock;

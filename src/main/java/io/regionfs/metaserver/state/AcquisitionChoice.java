@@ -1,5 +1,9 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.metaserver.state.commands.DelegatedCommands;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.AcquireInodes;
 import java.util.ArrayDeque;

@@ -1,5 +1,8 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.PlacementXattrs;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;

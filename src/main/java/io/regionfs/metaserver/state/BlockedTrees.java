@@ -1,6 +1,10 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.metaserver.state.records.Delegations;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.BlockedPath;
 import io.regionfs.proto.BlockedPaths;

@@ -1,5 +1,7 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.metaserver.state.records.Fingerprint;
+import io.regionfs.metaserver.state.records.RefusedException;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddReplica;
 import java.util.Map;

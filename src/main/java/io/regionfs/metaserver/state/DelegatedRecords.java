@@ -2,6 +2,12 @@ package io.regionfs.metaserver.state;
 
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.ChangedName;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Entry;
+import io.regionfs.metaserver.state.records.EvictionRule;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.RefusedException;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.DelegatedPart;
 import io.regionfs.proto.DelegatedPartQuery;

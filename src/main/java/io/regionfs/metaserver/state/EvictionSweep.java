@@ -1,6 +1,12 @@
 package io.regionfs.metaserver.state;
 
-import io.regionfs.metaserver.state.Exports.Place;
+import io.regionfs.metaserver.state.commands.EvictCommand;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Entry;
+import io.regionfs.metaserver.state.records.EvictionRule;
+import io.regionfs.metaserver.state.records.Exports.Place;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.model.Layout;
 import io.regionfs.proto.EvictReason;
 import io.regionfs.proto.Victim;

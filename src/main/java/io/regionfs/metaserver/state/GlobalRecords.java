@@ -1,5 +1,7 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.metaserver.state.records.Quota;
+import io.regionfs.metaserver.state.records.Quotas;
 import io.regionfs.proto.AddReplica;
 import io.regionfs.proto.Export;
 import io.regionfs.proto.HostAllowanceList;

@@ -1,6 +1,13 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.meta.Description;
+import io.regionfs.metaserver.state.commands.Footprint;
+import io.regionfs.metaserver.state.records.Delegations;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.EvictionRule;
+import io.regionfs.metaserver.state.records.Exports;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Remove;
 import io.regionfs.proto.Victim;

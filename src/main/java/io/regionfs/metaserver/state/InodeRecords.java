@@ -1,5 +1,12 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.metaserver.state.records.Device;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Entry;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.PlacementXattrs;
+import io.regionfs.metaserver.state.records.StoredLayouts;
+import io.regionfs.metaserver.state.records.Symlink;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.SnapshotEntries;

@@ -1,6 +1,11 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.metaserver.state.records.Acl;
+import io.regionfs.metaserver.state.records.Entry;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Xattrs;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.FileType;

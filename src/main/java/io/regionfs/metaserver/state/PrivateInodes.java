@@ -2,6 +2,12 @@ package io.regionfs.metaserver.state;
 
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.ChangedName;
+import io.regionfs.metaserver.state.commands.JournalBackupCommands;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Entry;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Seals;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;

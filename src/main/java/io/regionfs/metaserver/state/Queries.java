@@ -2,6 +2,17 @@ package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.NameFilters;
+import io.regionfs.metaserver.state.commands.AllowanceCommands;
+import io.regionfs.metaserver.state.commands.ExportCommands;
+import io.regionfs.metaserver.state.commands.FixedReplies;
+import io.regionfs.metaserver.state.commands.LegacyLockCommands;
+import io.regionfs.metaserver.state.records.CachedInodes;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Entry;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.QuotaCheck;
+import io.regionfs.metaserver.state.records.RefusedException;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AttributesList;
 import io.regionfs.proto.DirectoryPage;

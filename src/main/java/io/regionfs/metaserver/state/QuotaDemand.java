@@ -1,7 +1,13 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.meta.Description;
-import io.regionfs.metaserver.state.Quota.Use;
+import io.regionfs.metaserver.state.commands.Footprint;
+import io.regionfs.metaserver.state.commands.QuotaCommands;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Quota;
+import io.regionfs.metaserver.state.records.Quota.Use;
+import io.regionfs.metaserver.state.records.RefusedException;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.RequestAllowance;

@@ -2,6 +2,13 @@ package io.regionfs.metaserver.state;
 
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.ChangedName;
+import io.regionfs.metaserver.state.commands.Footprint;
+import io.regionfs.metaserver.state.commands.Renames;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Quota;
+import io.regionfs.metaserver.state.records.Quotas;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.SetAttributes;
 import java.util.ArrayDeque;

@@ -1,6 +1,13 @@
 package io.regionfs.metaserver.state;
 
 import io.regionfs.meta.Description;
+import io.regionfs.metaserver.state.commands.Footprint;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Nodes;
+import io.regionfs.metaserver.state.records.Quota;
+import io.regionfs.metaserver.state.records.Quotas;
 import io.regionfs.proto.HostAllowance;
 import io.regionfs.proto.Operation;
 import java.util.List;

@@ -1,6 +1,9 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.metaserver.state.commands.DirectoryPaths;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Quota;
 import io.regionfs.proto.QuotasQuery;
 import io.regionfs.proto.Reply;
 import java.util.List;

@@ -1,5 +1,10 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Quota;
+import io.regionfs.metaserver.state.records.Quotas;
 import io.regionfs.proto.SpaceReport;
 
 /** What statfs(2) says below a directory with a quota: the quota is the size. */

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.metaserver.state.records.Changes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
 import io.regionfs.threads.EventLoop;

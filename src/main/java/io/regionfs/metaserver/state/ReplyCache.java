@@ -1,5 +1,7 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.metaserver.state.commands.FixedReplies;
+import io.regionfs.metaserver.state.records.Fingerprint;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;

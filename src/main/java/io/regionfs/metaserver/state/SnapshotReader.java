@@ -1,6 +1,9 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.proto.SnapshotEnd;
 import io.regionfs.proto.SnapshotHeader;
 import io.regionfs.proto.SnapshotInode;

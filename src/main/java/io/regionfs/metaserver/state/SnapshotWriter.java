@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.metaserver.state.records.PreImages;
 import io.regionfs.proto.SnapshotEnd;
 import io.regionfs.proto.SnapshotRecord;
 import java.io.ByteArrayOutputStream;

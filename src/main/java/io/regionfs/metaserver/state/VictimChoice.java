@@ -3,7 +3,13 @@ package io.regionfs.metaserver.state;
 import io.regionfs.meta.Description;
 import io.regionfs.metaserver.state.EvictionIndex.File;
 import io.regionfs.metaserver.state.EvictionIndex.Tree;
-import io.regionfs.metaserver.state.Quota.Use;
+import io.regionfs.metaserver.state.commands.EvictCommand;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Quota;
+import io.regionfs.metaserver.state.records.Quota.Use;
+import io.regionfs.metaserver.state.records.Quotas;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.EvictReason;
@@ -55,7 +61,7 @@ public final class VictimChoice {
   /**
    * @param gain what the removal of a file frees; {@link Use#NONE}: the file is of no use
    * @param spared the inodes that need the room
-   * @param leftovers whether {@link Leftovers} are chosen too
+   * @param leftovers whether {@link io.regionfs.metaserver.state.commands.Leftovers} are chosen too
    */
   private record Need(
       Predicate<Tree> trees,

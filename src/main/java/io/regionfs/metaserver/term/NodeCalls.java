@@ -1,7 +1,7 @@
 package io.regionfs.metaserver.term;
 
 import io.regionfs.meta.MetadataProtocol;
-import io.regionfs.metaserver.state.Nodes;
+import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.AddNode;

@@ -7,7 +7,7 @@ import io.regionfs.metaserver.log.LogFailureException;
 import io.regionfs.metaserver.log.LogFullException;
 import io.regionfs.metaserver.log.ReplicatedLog;
 import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
-import io.regionfs.metaserver.state.FixedReplies;
+import io.regionfs.metaserver.state.commands.FixedReplies;
 import io.regionfs.model.ChangeTimes;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Command;

@@ -5,6 +5,7 @@ import static io.regionfs.metaserver.state.Tree.errno;
 import static io.regionfs.metaserver.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.metaserver.state.records.QuotaCheck;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.CacheEntry;

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
+import io.regionfs.metaserver.state.records.Changes;
 import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.Victim;
 import java.time.Duration;

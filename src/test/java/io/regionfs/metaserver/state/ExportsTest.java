@@ -6,6 +6,8 @@ import static io.regionfs.metaserver.state.Tree.errno;
 import static io.regionfs.metaserver.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.metaserver.state.commands.ExportCommands;
+import io.regionfs.metaserver.state.records.Changes;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Export;
 import io.regionfs.proto.ExportFile;

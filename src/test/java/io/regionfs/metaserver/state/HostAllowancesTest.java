@@ -4,6 +4,8 @@ import static io.regionfs.metaserver.state.Tree.ROOT;
 import static io.regionfs.metaserver.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.metaserver.state.records.Delegations;
+import io.regionfs.metaserver.state.records.Quotas;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Delegated;

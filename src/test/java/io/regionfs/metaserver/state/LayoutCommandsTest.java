@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
+import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;

@@ -10,10 +10,10 @@ import io.regionfs.proto.Reply;
 import java.util.List;
 
 /** The locks of a {@link Tree} that three nodes have joined, with short names for commands. */
-final class LockTable {
+public final class LockTable {
   final Tree tree;
 
-  LockTable(Tree tree) {
+  public LockTable(Tree tree) {
     this.tree = tree;
     for (int node = 1; node <= 3; node++) {
       tree.join("n" + node, node);
@@ -21,7 +21,7 @@ final class LockTable {
   }
 
   /** A file that all three have open. */
-  long file(String name) {
+  public long file(String name) {
     long file = Tree.inode(tree.file(Tree.ROOT, name));
     for (int node = 1; node <= 3; node++) {
       tree.open(file, node, false);
@@ -29,7 +29,7 @@ final class LockTable {
     return file;
   }
 
-  static FileLock.Builder message(
+  public static FileLock.Builder message(
       long file, int node, long owner, LockKind kind, long first, long last) {
     return FileLock.newBuilder()
         .setInode(file)
@@ -42,24 +42,25 @@ final class LockTable {
   }
 
   /** By fcntl. */
-  Reply lock(long file, int node, long owner, LockKind kind, long first, long last, long request) {
+  public Reply lock(
+      long file, int node, long owner, LockKind kind, long first, long last, long request) {
     return lock(message(file, node, owner, kind, first, last).setRequest(request));
   }
 
-  Reply lock(FileLock.Builder lock) {
+  public Reply lock(FileLock.Builder lock) {
     return tree.run(Operation.newBuilder().setLock(lock));
   }
 
-  Reply flock(long file, int node, long owner, LockKind kind, long request) {
+  public Reply flock(long file, int node, long owner, LockKind kind, long request) {
     return lock(
         message(file, node, owner, kind, 0, Long.MAX_VALUE).setFlock(true).setRequest(request));
   }
 
-  LockState cancel(FileLock.Builder lock) {
+  public LockState cancel(FileLock.Builder lock) {
     return tree.run(Operation.newBuilder().setCancelLock(lock)).getLock().getState();
   }
 
-  void end(long file, int node, long owner, boolean flock) {
+  public void end(long file, int node, long owner, boolean flock) {
     tree.run(
         Operation.newBuilder()
             .setEndLocks(
@@ -71,11 +72,11 @@ final class LockTable {
   }
 
   /** The numbers of the requests that the last command granted. */
-  List<Long> granted() {
+  public List<Long> granted() {
     return tree.namespace.changes().granted().stream().map(FileLock::getRequest).toList();
   }
 
-  FileLock conflicting(FileLock.Builder lock) {
+  public FileLock conflicting(FileLock.Builder lock) {
     Reply reply = tree.namespace.query(Query.newBuilder().setConflictingLock(lock).build());
     return reply.getLock().getConflicting();
   }

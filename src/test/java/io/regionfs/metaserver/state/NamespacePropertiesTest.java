@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
+import io.regionfs.metaserver.state.records.Acl;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Opens;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.DirectoryEntry;

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
+import io.regionfs.metaserver.state.records.Xattrs;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.DirectoryEntry;

@@ -2,7 +2,12 @@ package io.regionfs.metaserver.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.metaserver.state.Quota.Use;
+import io.regionfs.metaserver.state.records.Directory;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Quota;
+import io.regionfs.metaserver.state.records.Quota.Use;
+import io.regionfs.metaserver.state.records.Quotas;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.RequestAllowance;
 import java.util.HashMap;

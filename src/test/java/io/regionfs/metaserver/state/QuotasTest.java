@@ -6,6 +6,7 @@ import static io.regionfs.metaserver.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.regionfs.metaserver.state.records.Quota;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Allowance;
 import io.regionfs.proto.FileType;

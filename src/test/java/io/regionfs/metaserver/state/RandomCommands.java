@@ -4,6 +4,8 @@ import static io.regionfs.metaserver.state.Tree.bytes;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
+import io.regionfs.metaserver.state.records.Acl;
+import io.regionfs.metaserver.state.records.AclTest;
 import io.regionfs.proto.AddReplica;
 import io.regionfs.proto.ChangeLayout;
 import io.regionfs.proto.Close;

@@ -3,6 +3,8 @@ package io.regionfs.metaserver.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.meta.Messages;
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.InodeTable;
 import io.regionfs.model.Layout;
 import io.regionfs.proto.ChangeLayout;
 import io.regionfs.proto.Command;

@@ -35,11 +35,11 @@ public final class Tree {
   public static final long ROOT = 1;
   public static final int HOME = 1;
 
-  final Namespace namespace = new Namespace();
-  final List<Command> history = new ArrayList<>();
+  public final Namespace namespace = new Namespace();
+  public final List<Command> history = new ArrayList<>();
 
   /** The rules for the next commands. 0: those of the oldest logs. */
-  int revision;
+  public int revision;
 
   private long seconds = 1_000;
   private long lastInode = ROOT;
@@ -48,7 +48,7 @@ public final class Tree {
     return ByteString.copyFromUtf8(name);
   }
 
-  Reply run(Operation.Builder operation) {
+  public Reply run(Operation.Builder operation) {
     Command.Builder command =
         Command.newBuilder()
             .setStamp(Messages.time(++seconds * 1_000_000_000L))
@@ -60,17 +60,17 @@ public final class Tree {
     return run(command.build());
   }
 
-  Reply run(Command command) {
+  public Reply run(Command command) {
     history.add(command);
     return namespace.apply(command);
   }
 
-  void later(Duration time) {
+  public void later(Duration time) {
     seconds += time.toSeconds();
   }
 
   /** The time of the last command. */
-  long now() {
+  public long now() {
     return seconds * 1_000_000_000L;
   }
 
@@ -98,33 +98,33 @@ public final class Tree {
         .setHome(type == FileType.FILE_TYPE_FILE ? HOME : 0);
   }
 
-  Reply create(Create.Builder create) {
+  public Reply create(Create.Builder create) {
     return run(Operation.newBuilder().setCreate(create));
   }
 
-  Reply file(long parent, String name) {
+  public Reply file(long parent, String name) {
     return create(creation(parent, name, FileType.FILE_TYPE_FILE));
   }
 
-  Reply directory(long parent, String name) {
+  public Reply directory(long parent, String name) {
     return create(creation(parent, name, FileType.FILE_TYPE_DIRECTORY));
   }
 
-  Reply symlink(long parent, String name) {
+  public Reply symlink(long parent, String name) {
     return create(creation(parent, name, FileType.FILE_TYPE_SYMLINK));
   }
 
-  Reply link(long inode, long parent, String name) {
+  public Reply link(long inode, long parent, String name) {
     return run(
         Operation.newBuilder()
             .setLink(Link.newBuilder().setInode(inode).setParent(parent).setName(bytes(name))));
   }
 
-  Reply unlink(long parent, String name) {
+  public Reply unlink(long parent, String name) {
     return remove(parent, name, false);
   }
 
-  Reply rmdir(long parent, String name) {
+  public Reply rmdir(long parent, String name) {
     return remove(parent, name, true);
   }
 
@@ -138,7 +138,7 @@ public final class Tree {
                     .setDirectory(directory)));
   }
 
-  Reply rename(long oldParent, String oldName, long newParent, String newName, int flags) {
+  public Reply rename(long oldParent, String oldName, long newParent, String newName, int flags) {
     return run(
         Operation.newBuilder()
             .setRename(
@@ -150,15 +150,15 @@ public final class Tree {
                     .setFlags(flags)));
   }
 
-  Reply rename(long oldParent, String oldName, long newParent, String newName) {
+  public Reply rename(long oldParent, String oldName, long newParent, String newName) {
     return rename(oldParent, oldName, newParent, newName, 0);
   }
 
-  Reply set(SetAttributes.Builder change) {
+  public Reply set(SetAttributes.Builder change) {
     return run(Operation.newBuilder().setSetAttributes(change));
   }
 
-  Reply quota(long directory, long files) {
+  public Reply quota(long directory, long files) {
     return run(
         Operation.newBuilder()
             .setSetQuota(SetQuota.newBuilder().setDirectory(directory).setMaxInodes(files)));
@@ -176,7 +176,7 @@ public final class Tree {
             .setSetQuota(SetQuota.newBuilder().setUser(user).setMaxInodes(files)));
   }
 
-  Reply setXattr(long inode, String name, ByteString value, int flags) {
+  public Reply setXattr(long inode, String name, ByteString value, int flags) {
     return run(
         Operation.newBuilder()
             .setSetXattr(
@@ -188,26 +188,26 @@ public final class Tree {
                     .setLarge(true)));
   }
 
-  Reply open(long inode, int node, boolean write) {
+  public Reply open(long inode, int node, boolean write) {
     return run(
         Operation.newBuilder()
             .setOpen(Open.newBuilder().setInode(inode).setNode(node).setWrite(write)));
   }
 
-  Reply close(Close.Builder close) {
+  public Reply close(Close.Builder close) {
     return run(Operation.newBuilder().setClose(close));
   }
 
-  Reply close(long inode, int node) {
+  public Reply close(long inode, int node) {
     return close(Close.newBuilder().setInode(inode).setNode(node));
   }
 
-  Reply closeWrite(long inode, int node, Settle.Builder settled) {
+  public Reply closeWrite(long inode, int node, Settle.Builder settled) {
     return close(
         Close.newBuilder().setInode(inode).setNode(node).setWrite(true).setSettled(settled));
   }
 
-  Reply settle(Settle.Builder settle) {
+  public Reply settle(Settle.Builder settle) {
     return run(Operation.newBuilder().setSettle(settle));
   }
 
@@ -220,7 +220,7 @@ public final class Tree {
   }
 
   /** A host that joins. */
-  static Operation joining(String name, long key) {
+  public static Operation joining(String name, long key) {
     return Operation.newBuilder()
         .setAddNode(
             AddNode.newBuilder()
@@ -232,25 +232,25 @@ public final class Tree {
         .build();
   }
 
-  Reply join(String name, long key) {
+  public Reply join(String name, long key) {
     return run(joining(name, key).toBuilder());
   }
 
-  Reply expire(int node) {
+  public Reply expire(int node) {
     return run(Operation.newBuilder().setExpireNode(ExpireNode.newBuilder().setNode(node)));
   }
 
-  Attributes attributes(long inode) {
+  public Attributes attributes(long inode) {
     Reply reply = namespace.query(Query.newBuilder().setAttributesOf(inode).build());
     inode(reply);
     return reply.getAttributes();
   }
 
-  boolean exists(long inode) {
+  public boolean exists(long inode) {
     return namespace.query(Query.newBuilder().setAttributesOf(inode).build()).getErrno() == 0;
   }
 
-  Reply lookup(long parent, String name) {
+  public Reply lookup(long parent, String name) {
     return namespace.query(
         Query.newBuilder()
             .setLookup(LookupQuery.newBuilder().setParent(parent).setName(bytes(name)))
@@ -267,7 +267,7 @@ public final class Tree {
     return reply.getPage();
   }
 
-  List<DirectoryEntry> list(long directory) {
+  public List<DirectoryEntry> list(long directory) {
     List<DirectoryEntry> entries = new ArrayList<>();
     DirectoryPage page = page(directory, 0);
     while (true) {

@@ -1,0 +1,496 @@
+package io.regionfs.metaserver.state.commands;
+
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.LegacyInodeLocks;
+import io.regionfs.metaserver.state.records.LockOwner;
+import io.regionfs.metaserver.state.records.MutationListener;
+import io.regionfs.metaserver.state.records.Nodes;
+import io.regionfs.metaserver.state.records.Opens;
+import io.regionfs.metaserver.state.records.RefusedException;
+import io.regionfs.model.Errno;
+import io.regionfs.proto.EndLocks;
+import io.regionfs.proto.FileLock;
+import io.regionfs.proto.LockKind;
+import io.regionfs.proto.LockMark;
+import io.regionfs.proto.LockReply;
+import io.regionfs.proto.LockRight;
+import io.regionfs.proto.LockState;
+import io.regionfs.proto.Operation;
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.Resumed;
+import io.regionfs.proto.Resumption;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Only for logs and nodes up to 0.4.0, with {@link LegacyInodeLocks}, {@link LegacyLockWaits} and
+ * {@link io.regionfs.metaserver.state.records.LegacyLockRights}: locks that are commands. A node
+ * can lock only inodes that it has open. When its open ends, so do its locks.
+ *
+ * <p>Waiting requests are granted in the order in which they came:
+ *
+ * <ul>
+ *   <li>A request that conflicts with an earlier one waits behind it, even if no lock that is held
+ *       conflicts.
+ *   <li>Exception: it goes first if the owner of the earlier request waits for its own owner,
+ *       directly or through others. Otherwise both would wait forever.
+ *   <li>A request that may not wait is denied where another one would wait.
+ *   <li>When another process takes over a node, each request keeps its place until that process
+ *       repeats or cancels it. It is not granted meanwhile, because nobody may want it any more.
+ * </ul>
+ */
+public final class LegacyLockCommands {
+  /**
+   * The largest number of ranges and requests of one inode. Each lock command on the inode goes
+   * through all of them.
+   */
+  static final int MOST_PER_INODE = 4_096;
+
+  /** The largest number of ranges and requests of all inodes. */
+  static final int MOST = 1_000_000;
+
+  private static final Reply GRANTED = reply(LockState.LOCK_STATE_GRANTED);
+  private static final Reply WAITING = reply(LockState.LOCK_STATE_WAITING);
+  public static final Reply DENIED = reply(LockState.LOCK_STATE_DENIED);
+
+  private final Inodes inodes;
+  private final Nodes nodes;
+  private final MutationListener mutations;
+  private final LegacyLockWaits waitForGraph = new LegacyLockWaits();
+  private int total;
+
+  public LegacyLockCommands(Inodes inodes, Nodes nodes, MutationListener mutations) {
+    this.inodes = inodes;
+    this.nodes = nodes;
+    this.mutations = mutations;
+  }
+
+  private static Reply reply(LockState state) {
+    return Reply.newBuilder().setLock(LockReply.newBuilder().setState(state)).build();
+  }
+
+  /** The number of ranges held and of requests waiting. */
+  public int total() {
+    return total;
+  }
+
+  /** Whether an owner at this node may hold a lock, or waits for one. */
+  public boolean isAnyOf(int node) {
+    Nodes.Member member = nodes.find(node);
+    return !inodes.lockRights().of(node).isEmpty()
+        || (total > 0 && member != null && member.opens().anyMatch(id -> hasAny(id, node)));
+  }
+
+  private boolean hasAny(long id, int node) {
+    LegacyInodeLocks locks = locksOf(id);
+    return locks != null && !locks.ownersOf(node).isEmpty();
+  }
+
+  private @Nullable LegacyInodeLocks locksOf(long id) {
+    Inode inode = total == 0 ? null : inodes.find(id);
+    return inode == null || inode.opens == null ? null : inode.opens.locks();
+  }
+
+  /** The locks of a file, and then its waiting requests. */
+  public List<FileLock> of(long id) {
+    LegacyInodeLocks locks = locksOf(id);
+    return locks == null
+        ? List.of()
+        : Stream.concat(locks.record(id).getHeldList().stream(), locks.waiting().stream()).toList();
+  }
+
+  /** Whether the request is granted or queued already. */
+  public boolean has(FileLock lock) {
+    LegacyInodeLocks locks = locksOf(lock.getInode());
+    return locks != null
+        && (locks.covers(lock)
+            || locks.waiting(LockOwner.of(lock), lock.getRequest()) != null
+            || locks.keptPlace(lock) != null);
+  }
+
+  public List<LockOwner> awaitedBy(LockOwner owner) {
+    return waitForGraph.awaitedBy(owner);
+  }
+
+  public static boolean asksForLock(Operation operation) {
+    return operation.hasLock() && operation.getLock().getKind() != LockKind.LOCK_KIND_UNLOCK;
+  }
+
+  /** Whether the leader has checked a request against other marks than the file has now. */
+  public boolean needsNewVerdict(Operation operation) {
+    FileLock lock = operation.getLock();
+    return asksForLock(operation)
+        && !lock.getBlocked()
+        && !has(lock)
+        && lock.getMarks() != inodes.lockMarks().fingerprint(lock.getInode());
+  }
+
+  /**
+   * Turns the locks that an upgraded node has kept into marks. All requests in these files leave
+   * the log, which could not tell any more when to grant them.
+   */
+  public void handOver(int node, Resumption kept, Resumed.Builder resumed) {
+    for (long id :
+        Stream.concat(kept.getLocksList().stream(), kept.getWaitsList().stream())
+            .map(FileLock::getInode)
+            .distinct()
+            .toList()) {
+      LegacyInodeLocks locks = locksOf(id);
+      if (locks == null || locks.ownersOf(node).isEmpty()) {
+        continue;
+      }
+      Inode inode = inodes.get(id);
+      List<FileLock> waits = List.copyOf(locks.waiting());
+      waits.forEach(
+          wait -> resumed.addWaits(wait.toBuilder().setPlace(resumed.getWaitsCount() + 1L)));
+      change(
+          inode,
+          Objects.requireNonNull(inode.opens),
+          locks,
+          () -> waits.forEach(wait -> withdraw(locks, wait)));
+      endAll(inode, node);
+      inodes.lockMarks().add(LockMark.newBuilder().setInode(id).setNode(node).setNumber(1).build());
+    }
+  }
+
+  /**
+   * Whether the file exists, and has neither locks nor a holder of its {@linkplain
+   * io.regionfs.metaserver.state.records.LegacyLockRights right}.
+   */
+  private boolean isUnlocked(long id) {
+    Inode inode = inodes.find(id);
+    return inode != null
+        && (inode.opens == null || inode.opens.locks() == null)
+        && inodes.lockRights().holder(id) == 0;
+  }
+
+  public Reply take(LockRight right) {
+    if (!nodes.isLiving(right.getNode()) || !isUnlocked(right.getInode())) {
+      return DENIED;
+    }
+    inodes.lockRights().add(right);
+    return GRANTED;
+  }
+
+  /** Adds the locks that a node has granted by its right. It has the file open. */
+  void adopt(Inode inode, List<FileLock> held) {
+    Opens opens = Objects.requireNonNull(inode.opens);
+    LegacyInodeLocks locks = Objects.requireNonNullElseGet(opens.locks(), LegacyInodeLocks::new);
+    change(inode, opens, locks, () -> held.forEach(locks::hold));
+  }
+
+  public Reply run(Operation operation) {
+    return switch (operation.getOperationCase()) {
+      case LOCK -> lock(operation.getLock());
+      case CANCEL_LOCK -> cancel(operation.getCancelLock());
+      default -> end(operation.getEndLocks());
+    };
+  }
+
+  /**
+   * Locks or unlocks a range. ENOENT if there is no such inode; ESTALE if the node is not a member
+   * or has not opened the inode.
+   */
+  private Reply lock(FileLock lock) {
+    check(lock);
+    Inode inode = inodes.get(lock.getInode());
+    Opens opens = inode.opens;
+    if (!nodes.isLiving(lock.getNode()) || opens == null || !opens.isOpenBy(lock.getNode())) {
+      throw new RefusedException(
+          Errno.ESTALE, "node " + lock.getNode() + " has not opened inode " + inode.id);
+    }
+    LegacyInodeLocks locks = opens.locks();
+    if (lock.getBlocked()) {
+      return lock.getRequest() == 0 ? DENIED : WAITING;
+    }
+    if (lock.getKind() != LockKind.LOCK_KIND_UNLOCK) {
+      return acquire(
+          inode,
+          opens,
+          locks == null ? new LegacyInodeLocks() : locks,
+          lock.toBuilder().clearMarks().build());
+    }
+    if (locks != null) {
+      LockOwner owner = LockOwner.of(lock);
+      change(inode, opens, locks, () -> locks.release(owner, lock.getFirst(), lock.getLast()));
+    }
+    return GRANTED;
+  }
+
+  static void check(FileLock lock) {
+    boolean ordered = lock.getFirst() >= 0 && lock.getFirst() <= lock.getLast();
+    boolean known =
+        switch (lock.getKind()) {
+          case LOCK_KIND_SHARED, LOCK_KIND_EXCLUSIVE, LOCK_KIND_UNLOCK -> true;
+          default -> false;
+        };
+    if (!ordered || !known) {
+      throw new RefusedException(Errno.EINVAL, "not a lock");
+    }
+  }
+
+  private Reply acquire(Inode inode, Opens opens, LegacyInodeLocks locks, FileLock lock) {
+    LockOwner owner = LockOwner.of(lock);
+    if (lock.getRequest() != 0 && locks.waiting(owner, lock.getRequest()) != null) {
+      return WAITING;
+    }
+    FileLock place = lock.getRequest() == 0 ? null : locks.keptPlace(lock);
+    if (place != null) {
+      change(inode, opens, locks, () -> replace(locks, place, lock));
+      return locks.waiting(owner, lock.getRequest()) == null ? GRANTED : WAITING;
+    }
+    if (locks.covers(lock)) {
+      return GRANTED;
+    }
+    if (locks.size() >= MOST_PER_INODE || total >= MOST) {
+      throw new RefusedException(Errno.ENOLCK, "inode " + inode.id + " has too many locks");
+    }
+    // flock(2) converts a lock in two steps: it releases the old one first, and others may get
+    // theirs in between.
+    if (lock.getFlock()) {
+      change(inode, opens, locks, () -> locks.release(owner, 0, Long.MAX_VALUE));
+    }
+    boolean mayWait = lock.getRequest() != 0;
+    boolean free = locks.conflicting(lock) == null;
+    if (free && isItsTurn(locks, lock)) {
+      change(inode, opens, locks, () -> locks.hold(lock));
+      return GRANTED;
+    }
+    if (!mayWait) {
+      return DENIED;
+    }
+    if (!lock.getFlock()) {
+      locks.conflicting(lock, other -> refuseDeadlock(other, owner));
+    }
+    change(inode, opens, locks, () -> enqueue(locks, lock));
+    return WAITING;
+  }
+
+  private void refuseDeadlock(LockOwner holder, LockOwner owner) {
+    if (waitForGraph.reaches(holder, owner)) {
+      throw new RefusedException(
+          Errno.EDEADLK, "the owner of the lock waits for a lock of this owner");
+    }
+  }
+
+  private void enqueue(LegacyInodeLocks locks, FileLock lock) {
+    locks.waiting().add(lock);
+    waitForGraph.added(locks, lock);
+  }
+
+  private void replace(LegacyInodeLocks locks, FileLock wait, FileLock next) {
+    locks.waiting().set(locks.waiting().indexOf(wait), next);
+    waitForGraph.removed(wait);
+    waitForGraph.added(locks, next);
+  }
+
+  /**
+   * Whether no earlier request conflicts, apart from those whose owner waits for the owner of this
+   * one.
+   */
+  private boolean isItsTurn(LegacyInodeLocks locks, FileLock lock) {
+    for (FileLock earlier : locks.waiting()) {
+      if (earlier.equals(lock)) {
+        break;
+      }
+      if (LockOwner.conflict(earlier, lock)
+          && !waitForGraph.reaches(LockOwner.of(earlier), LockOwner.of(lock))) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /**
+   * Changes the locks of an inode, and then grants the waiting requests that have become possible.
+   */
+  private void change(Inode inode, Opens opens, LegacyInodeLocks locks, Runnable change) {
+    inodes.touch(inode);
+    total -= opens.locks() == null ? 0 : locks.size();
+    change.run();
+    while (grantNext(locks)) {}
+    opens.setLocks(locks.isEmpty() ? null : locks);
+    total += locks.size();
+  }
+
+  private boolean grantNext(LegacyInodeLocks locks) {
+    Iterator<FileLock> turns = locks.waiting().iterator();
+    while (turns.hasNext()) {
+      FileLock next = turns.next();
+      if (next.getRequest() != LegacyInodeLocks.KEPT_PLACE
+          && locks.conflicting(next) == null
+          && isItsTurn(locks, next)) {
+        turns.remove();
+        waitForGraph.removed(next);
+        locks.hold(next);
+        mutations.granted(next);
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Withdraws a waiting request. The reply is GRANTED if the request has got its lock meanwhile.
+   */
+  private Reply cancel(FileLock lock) {
+    check(lock);
+    Inode inode = inodes.find(lock.getInode());
+    Opens opens = inode == null ? null : inode.opens;
+    LegacyInodeLocks locks = opens == null ? null : opens.locks();
+    if (inode == null || opens == null || locks == null) {
+      return DENIED;
+    }
+    FileLock numbered =
+        lock.getRequest() == LegacyInodeLocks.KEPT_PLACE
+            ? null
+            : locks.waiting(LockOwner.of(lock), lock.getRequest());
+    FileLock wait = numbered != null ? numbered : locks.keptPlace(lock);
+    if (wait == null) {
+      return locks.covers(lock) ? GRANTED : DENIED;
+    }
+    change(inode, opens, locks, () -> withdraw(locks, wait));
+    return DENIED;
+  }
+
+  private void withdraw(LegacyInodeLocks locks, FileLock wait) {
+    locks.waiting().remove(wait);
+    waitForGraph.removed(wait);
+  }
+
+  private Reply end(EndLocks end) {
+    Inode inode = inodes.find(end.getInode());
+    if (inode != null) {
+      end(inode, List.of(LockOwner.of(end)));
+    }
+    return FixedReplies.DONE;
+  }
+
+  /**
+   * Ends all locks and requests of a node's owners in an inode. To be called before the node's open
+   * ends.
+   */
+  void endAll(Inode inode, int node) {
+    LegacyInodeLocks locks = inode.opens == null ? null : inode.opens.locks();
+    if (locks != null) {
+      end(inode, locks.ownersOf(node));
+    }
+  }
+
+  private void end(Inode inode, List<LockOwner> owners) {
+    Opens opens = inode.opens;
+    LegacyInodeLocks locks = opens == null ? null : opens.locks();
+    if (opens == null || locks == null || owners.isEmpty()) {
+      return;
+    }
+    change(
+        inode,
+        opens,
+        locks,
+        () -> {
+          for (LockOwner owner : owners) {
+            waits(locks, owner).forEach(wait -> withdraw(locks, wait));
+            locks.release(owner, 0, Long.MAX_VALUE);
+          }
+        });
+  }
+
+  private static List<FileLock> waits(LegacyInodeLocks locks, LockOwner owner) {
+    List<FileLock> waits = new ArrayList<>();
+    for (FileLock wait : locks.waiting()) {
+      if (LockOwner.of(wait).equals(owner)) {
+        waits.add(wait);
+      }
+    }
+    return waits;
+  }
+
+  /** Answers F_GETLK. */
+  public Reply conflicting(FileLock lock) {
+    check(lock);
+    Inode inode = inodes.get(lock.getInode());
+    LegacyInodeLocks locks = inode.opens == null ? null : inode.opens.locks();
+    @Nullable FileLock found = locks == null ? null : locks.conflicting(lock);
+    LockReply.Builder reply = LockReply.newBuilder();
+    if (found != null) {
+      reply.setConflicting(found);
+    }
+    return Reply.newBuilder().setLock(reply).build();
+  }
+
+  /** Registers the locks of an inode that was read from a snapshot. */
+  public void restored(Inode inode) {
+    LegacyInodeLocks locks = inode.opens == null ? null : inode.opens.locks();
+    if (locks != null) {
+      total += locks.size();
+      locks.waiting().forEach(wait -> waitForGraph.added(locks, wait));
+    }
+  }
+
+  /**
+   * Withdraws the requests of a node's owners in an inode, and releases what they hold beyond these
+   * ranges. An owner that does not hold all of its ranges loses the others, too.
+   *
+   * @param repeated the requests that keep their places
+   * @return the ranges that are still held
+   */
+  List<FileLock> keepOnly(Inode inode, int node, List<FileLock> kept, List<FileLock> repeated) {
+    Opens opens = inode.opens;
+    LegacyInodeLocks locks = opens == null ? null : opens.locks();
+    List<LockOwner> owners = locks == null ? List.of() : locks.ownersOf(node);
+    List<FileLock> held = new ArrayList<>();
+    if (opens == null || locks == null || owners.isEmpty()) {
+      return held;
+    }
+    change(
+        inode,
+        opens,
+        locks,
+        () -> {
+          List<FileLock> granted =
+              repeated.stream()
+                  .filter(lock -> lock.getNode() == node && locks.covers(lock))
+                  .toList();
+          for (LockOwner owner : owners) {
+            waits(locks, owner).forEach(wait -> keepPlace(locks, wait, repeated));
+            List<FileLock> own =
+                kept.stream().filter(lock -> LockOwner.of(lock).equals(owner)).toList();
+            if (locks.keepOnly(owner, own)) {
+              held.addAll(own);
+            }
+          }
+          granted.forEach(request -> keepFirstPlace(locks, request));
+        });
+    return held;
+  }
+
+  private void keepPlace(LegacyInodeLocks locks, FileLock wait, List<FileLock> repeated) {
+    if (repeated.stream().noneMatch(request -> LegacyInodeLocks.asksTheSame(request, wait))) {
+      withdraw(locks, wait);
+    } else if (wait.getRequest() != LegacyInodeLocks.KEPT_PLACE) {
+      if (locks.keptPlace(wait) == null) {
+        replace(locks, wait, asPlace(wait));
+      } else {
+        withdraw(locks, wait); // of several threads that ask the same, the first has the place
+      }
+    }
+  }
+
+  /** For a request that was granted while no process could tell its program. */
+  private void keepFirstPlace(LegacyInodeLocks locks, FileLock request) {
+    if (!locks.covers(request) && locks.keptPlace(request) == null) {
+      FileLock place = asPlace(request);
+      locks.waiting().add(0, place);
+      waitForGraph.added(locks, place);
+    }
+  }
+
+  private static FileLock asPlace(FileLock request) {
+    return request.toBuilder().setRequest(LegacyInodeLocks.KEPT_PLACE).build();
+  }
+}

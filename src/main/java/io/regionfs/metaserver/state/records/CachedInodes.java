@@ -1,0 +1,109 @@
+package io.regionfs.metaserver.state.records;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Parser;
+import io.regionfs.meta.Description;
+import io.regionfs.meta.Description.ChangedName;
+import io.regionfs.meta.Description.Trait;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.proto.AddNode;
+import io.regionfs.proto.CacheRecord;
+import io.regionfs.proto.OriginRecord;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the hidden attributes of a cache's inodes say, and what they forbid. The directories of a
+ * writable cache also have ordinary inodes, which lack these attributes. Changes nothing.
+ */
+public final class CachedInodes {
+  public static final ByteString CACHE = ByteString.copyFromUtf8(Metadata.CACHE);
+  public static final ByteString ORIGIN = ByteString.copyFromUtf8(Metadata.ORIGIN);
+
+  private CachedInodes() {}
+
+  /** Whether the inode belongs to a cache. */
+  public static boolean isCached(@Nullable Inode inode) {
+    return inode != null && inode.xattrs != null && inode.xattrs.get(ORIGIN) != null;
+  }
+
+  /** Whether the inode shows something below an origin. A cache's top directory does not. */
+  public static boolean isImported(@Nullable Inode inode) {
+    return inode != null
+        && inode.xattrs != null
+        && inode.xattrs.get(ORIGIN) != null
+        && inode.xattrs.get(CACHE) == null;
+  }
+
+  /** Whether the directory has no imported inode. It may have others. */
+  public static boolean hasNoImported(Inodes inodes, Directory directory) {
+    boolean[] none = {true};
+    directory.visitAfter(0, entry -> none[0] = !isImported(inodes.find(entry.inode)));
+    return none[0];
+  }
+
+  /** EACCES if the origin refuses to list the directory. Then no name is known to be absent. */
+  public static void checkNamesAreKnown(Directory directory) {
+    if (directory.mode() == 0 && isCached(directory) && placeOf(directory).getClosed()) {
+      throw new RefusedException(Errno.EACCES, "the origin does not list this directory");
+    }
+  }
+
+  /** To create an existing name is EEXIST, as on a read-only mount. */
+  public static boolean forbid(Inodes inodes, Description command) {
+    if (!command.is(Trait.WRITES)
+        || (command.makesInode() && inodes.entry(command.names().get(0)) != null)) {
+      return false;
+    }
+    for (long id : command.inodes()) {
+      Inode inode = inodes.find(id);
+      if (inode != null
+          && isCached(inode)
+          && (id == command.subject() || !isInWritableCache(inodes, inode))) {
+        return true;
+      }
+    }
+    for (ChangedName name : command.names()) {
+      Entry entry = inodes.entry(name);
+      if (entry != null && isImported(inodes.find(entry.inode))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static boolean isInWritableCache(Inodes inodes, Inode inode) {
+    long top = placeOf(inode).getCache();
+    return inodes.caches().contains(top) && recordOf(inodes, top).getOptions().getWritable();
+  }
+
+  /** Whether the node cannot refresh or remove a cache against its options. */
+  public static boolean respectsOptions(AddNode node) {
+    return node.getKnowsCacheOptions() || node.getProgram() || node.getReadOnly();
+  }
+
+  static boolean anyHasOptions(Inodes inodes) {
+    return inodes.caches().stream().anyMatch(top -> recordOf(inodes, top).hasOptions());
+  }
+
+  public static OriginRecord placeOf(Inode inode) {
+    return parse(inode, ORIGIN, OriginRecord.parser());
+  }
+
+  public static CacheRecord recordOf(Inodes inodes, long top) {
+    return parse(inodes.get(top), CACHE, CacheRecord.parser());
+  }
+
+  private static <T> T parse(Inode inode, ByteString name, Parser<T> parser) {
+    ByteString value = inode.xattrs == null ? null : inode.xattrs.get(name);
+    if (value == null) {
+      throw new RefusedException(Errno.ENODATA, "it is not a cache");
+    }
+    try {
+      return parser.parseFrom(value);
+    } catch (InvalidProtocolBufferException e) {
+      throw new RefusedException(Errno.EINVAL, "its " + name.toStringUtf8() + " is damaged");
+    }
+  }
+}

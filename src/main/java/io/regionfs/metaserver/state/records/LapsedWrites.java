@@ -1,0 +1,53 @@
+package io.regionfs.metaserver.state.records;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+
+/**
+ * The write sessions that have ended without a close. Their node may go on writing, because it
+ * cannot tell a lost lease from a service without a majority. So these files are not settled, and
+ * thereby neither leased nor sealed.
+ *
+ * <pre>
+ * from     to       when
+ * session  lapsed   the node's lease ends, or it joins again
+ * lapsed   session  the node opens the file for writing
+ * lapsed   none     the node has opened all its files again, has left, or is forgotten;
+ *                   or its host says that its process has ended
+ * </pre>
+ */
+public final class LapsedWrites {
+  /** No set is empty. */
+  private final Map<Integer, TreeSet<Long>> byNode = new HashMap<>();
+
+  void add(int node, long file) {
+    byNode.computeIfAbsent(node, unused -> new TreeSet<>()).add(file);
+  }
+
+  public void end(int node, long file) {
+    TreeSet<Long> files = byNode.get(node);
+    if (files != null && files.remove(file) && files.isEmpty()) {
+      endAll(node);
+    }
+  }
+
+  public void endAll(int node) {
+    byNode.remove(node);
+  }
+
+  public boolean hasFile(long file) {
+    return !byNode.isEmpty() && byNode.values().stream().anyMatch(files -> files.contains(file));
+  }
+
+  boolean hasNode(int node) {
+    return byNode.containsKey(node);
+  }
+
+  /** In ascending order. */
+  List<Long> filesOf(int node) {
+    TreeSet<Long> files = byNode.get(node);
+    return files == null ? List.of() : List.copyOf(files);
+  }
+}

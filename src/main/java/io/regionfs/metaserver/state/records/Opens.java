@@ -1,0 +1,135 @@
+package io.regionfs.metaserver.state.records;
+
+import io.regionfs.proto.SnapshotOpen;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The nodes that have an inode open, and which of them write. A node appears once, however many of
+ * its processes have the inode open.
+ *
+ * <p>A write session lasts from the open of the first writing node until the last writing node
+ * closes. It is shared once two nodes have been writing at the same time. Then no single node is
+ * known to have the last size and times when it closes.
+ */
+public final class Opens {
+  /**
+   * Maps each node to whether it writes. Sorted, so that every replica goes through the nodes in
+   * the same order.
+   */
+  private final TreeMap<Integer, Boolean> nodes = new TreeMap<>();
+
+  private int writers;
+  private boolean shared;
+
+  /**
+   * Null while there are no locks. The locks are here because only a node that has the inode open
+   * can lock it.
+   */
+  private @Nullable LegacyInodeLocks locks;
+
+  public Opens() {}
+
+  Opens(List<SnapshotOpen> records, boolean shared) {
+    for (SnapshotOpen record : records) {
+      open(record.getNode(), record.getWrite());
+    }
+    this.shared = shared;
+  }
+
+  public void open(int node, boolean write) {
+    boolean wrote = nodes.getOrDefault(node, false);
+    nodes.put(node, wrote || write);
+    if (write && !wrote) {
+      writers++;
+      shared |= writers > 1;
+    }
+  }
+
+  /** A node writes that is not listed here; see {@link LapsedWrites}. */
+  public void share() {
+    shared = true;
+  }
+
+  /** Ends the node's write session; false if it had none. */
+  public boolean closeWrite(int node) {
+    if (!nodes.getOrDefault(node, false)) {
+      return false;
+    }
+    nodes.put(node, false);
+    writers--;
+    shared &= writers > 0;
+    return true;
+  }
+
+  /** Ends the node's open, and its write session if there is one. */
+  public void close(int node) {
+    closeWrite(node);
+    nodes.remove(node);
+  }
+
+  /** The nodes that have the inode open, in ascending order. */
+  public List<Integer> nodes() {
+    return List.copyOf(nodes.keySet());
+  }
+
+  /** The nodes that write, in ascending order. */
+  List<Integer> writers() {
+    return nodes.entrySet().stream().filter(Map.Entry::getValue).map(Map.Entry::getKey).toList();
+  }
+
+  /** 0 unless exactly one node writes. */
+  public int onlyWriter() {
+    if (writers != 1) {
+      return 0;
+    }
+    return nodes.size() == 1 ? nodes.firstKey() : writers().get(0);
+  }
+
+  public boolean writes(int node) {
+    return nodes.getOrDefault(node, false);
+  }
+
+  public boolean isOpen() {
+    return !nodes.isEmpty();
+  }
+
+  public boolean isOpenBy(int node) {
+    return nodes.containsKey(node);
+  }
+
+  public @Nullable LegacyInodeLocks locks() {
+    return locks;
+  }
+
+  public void setLocks(@Nullable LegacyInodeLocks locks) {
+    this.locks = locks;
+  }
+
+  public boolean isWritten() {
+    return writers > 0;
+  }
+
+  public boolean isShared() {
+    return shared;
+  }
+
+  List<SnapshotOpen> records() {
+    List<SnapshotOpen> records = new ArrayList<>(nodes.size());
+    nodes.forEach(
+        (node, writes) ->
+            records.add(SnapshotOpen.newBuilder().setNode(node).setWrite(writes).build()));
+    return records;
+  }
+
+  void addTo(Fingerprint print) {
+    nodes.forEach((node, writes) -> print.add(node).add(writes));
+    print.add(writers).add(shared);
+    if (locks != null) {
+      locks.addTo(print);
+    }
+  }
+}
