@@ -137,6 +137,75 @@ class ArchitectureTest {
                   "doctor",
                   "temporary")));
 
+  /** The parts of large layers, each with the packages of its own layer that it may import. */
+  private static final Map<String, Set<String>> MAY_IMPORT_WITHIN =
+      Map.ofEntries(
+          Map.entry("posix", Set.of()),
+          Map.entry("posix.memory", Set.of("posix")),
+          Map.entry("posix.mounts", Set.of("posix")),
+          Map.entry("posix.processes", Set.of("posix")),
+          Map.entry("archive", Set.of()),
+          Map.entry("meta", Set.of()),
+          Map.entry("metaserver.state.records", Set.of()),
+          Map.entry("metaserver.state.commands", Set.of("metaserver.state.records")),
+          Map.entry("data", Set.of()),
+          Map.entry("data.homes", Set.of("data")),
+          Map.entry("data.parts", Set.of("data")),
+          Map.entry("store.files", Set.of()),
+          Map.entry("store.slots", Set.of()),
+          Map.entry("store.keys", Set.of("store.files", "store.slots")),
+          Map.entry("fs.options", Set.of()),
+          Map.entry("fs.inodes", Set.of("fs.options", "fs.pages")),
+          Map.entry("fs.xattrs", Set.of("fs.options", "fs.inodes")),
+          Map.entry("fuse.races", Set.of("fuse.cache", "fuse.cache.own", "fuse.protocol")));
+
+  /**
+   * Packages whose classes are public mainly for their own layer, and the other layers that may
+   * import them.
+   */
+  private static final Map<String, Set<String>> IMPORTED_ONLY_BY =
+      Map.ofEntries(
+          Map.entry("archive.snapshot", Set.of("persist")),
+          Map.entry(
+              "meta.client",
+              Set.of("cache", "origin", "client", "monitor", "daemon", "temporary", "cli")),
+          Map.entry("data.homes", Set.of("store", "client", "monitor", "daemon")),
+          Map.entry("data.parts", Set.of("client", "daemon")),
+          Map.entry(
+              "data.remote",
+              Set.of("replication", "cache", "dataserver", "client", "nio", "daemon", LIBRARY)),
+          Map.entry("store.files", Set.of("replication", "cache", "daemon")),
+          Map.entry("store.keys", Set.of("replication", "dataserver", "daemon")),
+          Map.entry("fs.inodes", Set.of()),
+          Map.entry("fs.xattrs", Set.of()),
+          Map.entry("fuse.races", Set.of()),
+          Map.entry("fuse.handlers", Set.of("daemon")));
+
+  /**
+   * All that others may use of the state machine's records and commands. None of it changes the
+   * state.
+   */
+  private static final Pattern READS_OF_THE_STATE =
+      Pattern.compile(
+          String.join(
+              "|",
+              "AllowanceCommands.known",
+              "Changes.(<init>|count|granted|inode|told)|Told.(inode|nodes)",
+              "Delegations.(busy|holder|isDelegated|isEmpty|isJournalOf|nodes|reservingEverything)",
+              "FixedReplies.(DONE|NOTHING_REMOVED|refusal)",
+              "Footprint.of",
+              "Inodes.(count|countAtHome|dead|deadAfter|delegations|holderOf)",
+              "Inodes.(lockMarks|lockRights|quotas)",
+              "LegacyLockCommands.(DENIED|asksForLock|awaitedBy|has|isAnyOf|of|total)",
+              "LegacyLockRights.(holder|key|keysAmong)",
+              "LockMarks.(all|fingerprint|isEmpty|number|of)",
+              "LockOwner.(conflict|of)",
+              "Member.(endOfLapsedWrites|id|identity|isLiving)",
+              "Nodes.(all|find|hasLapsedWrites|isLiving|isNewProcess|nameOf|replacedBy)",
+              "Nodes.(stillMember|version|withKey)",
+              "QuotaScope.(<init>|allowance|nearest|of|user)",
+              "Quotas.(limitBytes|users|version)"));
+
   private static Set<String> with(Set<String> packages, String... more) {
     return Stream.concat(packages.stream(), Stream.of(more))
         .collect(Collectors.toUnmodifiableSet());
@@ -153,6 +222,45 @@ class ArchitectureTest {
         .isNotEmpty()
         .filteredOn(use -> !mayImport(layerOf(use.from()), layerOf(use.to())))
         .isEmpty();
+  }
+
+  @Test
+  void thePartsOfALayerKeepTheirBorders() throws IOException {
+    assertThat(PackageUse.all(CLASSES)).filteredOn(use -> !keepsBorders(use)).isEmpty();
+  }
+
+  private static boolean keepsBorders(PackageUse use) {
+    String from = use.from().replace(BASE, "");
+    String to = use.to().replace(BASE, "");
+    String layer = layerOf(use.from());
+    return layer.equals(layerOf(use.to()))
+        ? MAY_IMPORT_WITHIN.getOrDefault(from, Set.of(to)).contains(to)
+        : IMPORTED_ONLY_BY.getOrDefault(to, Set.of(layer)).contains(layer);
+  }
+
+  @Test
+  void onlyTheStateMachineChangesTheState() {
+    String state = BASE + "metaserver.state";
+    assertThat(
+            CLASSES.stream()
+                .filter(user -> !user.getPackageName().startsWith(state))
+                .flatMap(user -> user.getAccessesFromSelf().stream())
+                .filter(use -> use.getTargetOwner().getPackageName().startsWith(state + "."))
+                .map(use -> use.getTargetOwner().getSimpleName() + "." + use.getName())
+                .distinct())
+        .isNotEmpty()
+        .allMatch(READS_OF_THE_STATE.asMatchPredicate());
+  }
+
+  /** The two devices have one subject each. */
+  @Test
+  void noPackageHasMoreThan45Files() throws IOException {
+    Map<String, Long> files =
+        PackageUse.sources().stream()
+            .collect(Collectors.groupingBy(PackageUse::packageOf, Collectors.counting()));
+    assertThat(files.keySet())
+        .filteredOn(name -> files.getOrDefault(name, 0L) > 45)
+        .isSubsetOf(BASE + "verbs.disni", BASE + "verbs.soft");
   }
 
   private static boolean mayImport(String layer, String other) {
@@ -172,6 +280,9 @@ class ArchitectureTest {
 
   @Test
   void everyPackageIsOnTheMap() {
+    assertThat(CLASSES.stream().map(one -> one.getPackageName().replace(BASE, "")).distinct())
+        .containsAll(MAY_IMPORT_WITHIN.keySet())
+        .containsAll(IMPORTED_ONLY_BY.keySet());
     assertThat(CLASSES.stream().map(one -> layerOf(one.getPackageName())).distinct())
         .containsExactlyInAnyOrderElementsOf(MAY_IMPORT.keySet());
   }
