@@ -24,6 +24,7 @@ import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.Fabric;
+import io.regionfs.verbs.LockedMemory;
 import io.regionfs.verbs.RegisteredMemory;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
@@ -84,6 +85,7 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
                 switch (method.getName()) {
                   case "register", "registerResident" -> registered((Long) args[0], (Long) args[1]);
                   case "limits" -> LIMITS;
+                  case "lockedMemory" -> LockedMemory.UNLIMITED;
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
   }
