@@ -84,7 +84,7 @@ final class KeeperCalls {
             .thenComposeAsync(this::beginLoad, context.pool().demanded())
             .thenApply(done -> true)
             .exceptionally(KeeperCalls::logged);
-    if (ask.getWithoutBytes()) {
+    if (ask.getWithoutBytes() && !ask.getMayWait()) {
       return CompletableFuture.completedFuture(null);
     }
     Duration wait = ask.getMayWait() ? RangeWaits.LONGEST_WAIT : BRIEF_WAIT;
@@ -105,12 +105,11 @@ final class KeeperCalls {
     Attributes file = attributes(new InodeId(ask.getInodes(0)));
     if (file.size() > 0 && file.isSmall() && peers.keeps(file, 0)) {
       if (ask.getWithoutBytes()) {
-        admission.onPagedOpen(file);
-      } else {
-        CachedCopy own = fetches.admit(PieceClaim.needed(file, 0, 0));
-        if (own != null && own.awaitsAny()) {
-          return fetches.fetchOf(own).fetchHere(0);
-        }
+        return admission.onPagedOpen(file);
+      }
+      CachedCopy own = fetches.admit(PieceClaim.needed(file, 0, 0));
+      if (own != null && own.awaitsAny()) {
+        return fetches.fetchOf(own).fetchHere(0);
       }
     }
     return CompletableFuture.completedFuture(null);

@@ -146,6 +146,11 @@ public final class OriginFiles {
     }
   }
 
+  /** False while this host waits for an overdue answer of the file's origin. */
+  boolean isPrompt(Attributes file) {
+    return overdue.isEmpty() || !overdue.containsKey(host.cacheOf(file.inode()));
+  }
+
   /** ESTALE if the origin says soon that it has another version. What is in memory outlasts it. */
   void checkVersionIfReachable(Attributes file, long since) {
     InodeId top = host.cacheOf(file.inode());

@@ -189,17 +189,22 @@ final class Peers {
         : regions.readSmallCached(file.inode(), host, bytes, false);
   }
 
-  /** Whether another host has all of a small file of a cache. No bytes move. */
-  boolean haveSmall(Attributes file) {
-    return hasSmall(file, keeperOf(file, 0))
+  /**
+   * Whether another host has all of a small file of a cache. No bytes move.
+   *
+   * @param awaitsLoad whether a keeper that lacks it answers only when it has loaded it
+   */
+  boolean haveSmall(Attributes file, boolean awaitsLoad) {
+    return hasSmall(file, keeperOf(file, 0), awaitsLoad)
         || join(file, 0, 0, false).stream()
-            .anyMatch(copy -> hasSmall(file, new NodeId(copy.getNode())));
+            .anyMatch(copy -> hasSmall(file, new NodeId(copy.getNode()), false));
   }
 
-  private boolean hasSmall(Attributes file, NodeId host) {
+  private boolean hasSmall(Attributes file, NodeId host, boolean awaitsLoad) {
     return !host.equals(self)
         && !isSilent(host)
-        && regions.readSmallCached(file.inode(), host, null, false);
+        && waits.withPlaceIfFree(
+            host, may -> regions.readSmallCached(file.inode(), host, null, may && awaitsLoad));
   }
 
   /** Those that other living hosts have. */

@@ -15,6 +15,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
 import java.time.Instant;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
@@ -193,14 +194,29 @@ final class SealedRegion extends ReadOnlyRegion {
     if (tolerant.get() != null) { // the kernel may have pages that were only tolerated
       context.origins().checkVersion(file, start);
     } else if (file.isSmall() && warm) {
-      admission.onPagedOpen(file);
-      if (!context.origins().isOnDisk(file.inode()) && !context.peers().haveSmall(file)) {
-        context.origins().checkVersionIfReachable(file, start);
-      }
+      checkPaged(start);
     } else if (!admission.isLoose(file, nothing)
         || !own.lendLoose(nothing, upstream, (address, length) -> {}, false)) {
       admission.onOpen(file);
       checkPieces(start);
+    }
+  }
+
+  /** The kernel has the pages, so the open outlasts an origin that fails or hangs. */
+  private void checkPaged(long start) {
+    OriginFiles origins = context.origins();
+    CompletableFuture<Boolean> loaded =
+        admission.onPagedOpen(file).handle((done, failure) -> failure == null);
+    if (!origins.isOnDisk(file.inode())
+        && !context.peers().haveSmall(file, origins.isPrompt(file))) {
+      origins.checkVersionIfReachable(file, start);
+    }
+    if (!loaded.isDone() && origins.isPrompt(file)) {
+      context
+          .pool()
+          .await(
+              file.inode(),
+              context.environment().completeAfter(loaded, RangeWaits.LONGEST_WAIT, false));
     }
   }
 

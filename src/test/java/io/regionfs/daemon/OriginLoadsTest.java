@@ -155,6 +155,6 @@ class OriginLoadsTest extends CacheHosts {
       host(0).files().open(cache.inode(host(0), "f" + i), OPEN_PAGED, ModelFile.CALLER).close();
     }
 
-    cluster.eventually(() -> assertThat(cache.listed(host(0)).cachedBytes()).isEqualTo(12 * 5000));
+    assertThat(cache.listed(host(0)).cachedBytes()).isEqualTo(12 * 5000);
   }
 }
