@@ -48,8 +48,7 @@ class CacheRuleIT {
   @Test
   void aCacheShowsTheSameThroughADiskThatEarlierCachesHaveFilled(@TempDir Path disk)
       throws Exception {
-    try (ClusterFixture cluster =
-        new ClusterFixture(1, 1, "--disk-cache", disk, "--memory", "1M")) {
+    try (ClusterFixture cluster = new ClusterFixture(1, 1, "--disk-cache", disk)) {
       compare(cluster, "--keep-links", true);
       assertThat(onHost(cluster, "$R cache list $M").succeeded().out())
           .containsPattern("from disk +[1-9]");
