@@ -3,6 +3,7 @@ package io.regionfs.temporary;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.regionfs.bucket.S3Server;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.testing.cluster.Shell;
@@ -47,6 +48,41 @@ class RunProcessesIT {
               "gpu01 mount",
               "gpu02 mount",
               "gpu03 mount");
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  void aCopierBehindSshHasTheUsersKeysAndItsNodeHasNot() throws Exception {
+    String script =
+        """
+
+        start_s3 env
+        ssh -R 9000:127.0.0.1:9000 gpu02 'touch /tmp/forwards; exec sleep 600' >/dev/null 2>&1 &
+        tunnel=$!; ssh gpu02 'until [ -e /tmp/forwards ]; do sleep 0.1; done'
+        cat >command <<'END'
+        ssh gpu02 'head -c 2M /dev/zero >/tmp/m/ck/f; grep -ac example-secret /proc/$(cat /tmp/regionfs-up-*/node/lock)/environ; true'
+        END
+        regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --persist ck=s3://runs/7 -- sh -e command; kill $tunnel""";
+    String functions = S3Server.shellFunctions();
+    try (SshHosts hosts = new SshHosts(2)) {
+      Shell.Result result = hosts.on("gpu01", functions + script).succeeded();
+      assertThat(result.out()).isEqualTo("0\n");
+      assertThat(result.err()).contains("sent 1 file, 2.0 MiB").doesNotContain("copied through");
+    }
+  }
+
+  /** The failed pass keeps the cluster up. */
+  @Test
+  void theReplicaMovesOutOfANodeThatIsDrained() throws Exception {
+    String script =
+        """
+        regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --persist ck=saved -- sh -c 'echo kept >/tmp/m/ck/f; mv saved away'
+        regionfs drain gpu01 >&2 && ls /tmp/regionfs-up-*-gpu01 | grep -c ^replica
+        cat /tmp/m/ck/f; regionfs down /tmp/m --hosts gpu01,gpu02 --discard >&2""";
+    try (SshHosts hosts = new SshHosts(2)) {
+      Shell.Result result = hosts.on("gpu01", script).succeeded();
+      assertThat(result.out()).as(result.err()).isEqualTo("0\nkept\n");
       hosts.awaitNoTraces();
     }
   }
