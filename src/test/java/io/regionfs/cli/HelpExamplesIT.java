@@ -110,7 +110,7 @@ class HelpExamplesIT {
         .replace(" bench ", " bench --seconds 1 --size 4M ")
         .replaceAll("(memory[ =]\\d+)G", "$1M")
         .replaceAll("(memory) \\d+%", "$1 1%")
-        .replaceAll(" /(nfs|backup)\\b", " ~/$1")
+        .replaceAll(" /(nfs|backup|local)\\b", " ~/$1")
         .replace(" /etc/", " /run/");
   }
 }

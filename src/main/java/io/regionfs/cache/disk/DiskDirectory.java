@@ -44,6 +44,9 @@ public final class DiskDirectory implements AutoCloseable {
   /** What {@link #clear} has removed. */
   public record Cleared(long pieces, long bytes) {}
 
+  /** What {@link #examine} has found. It names the private directory if others have access. */
+  public record Examined(long freeBytes, @Nullable Path exposed) {}
+
   private DiskDirectory(int descriptor) {
     this.descriptor = descriptor;
   }
@@ -52,8 +55,12 @@ public final class DiskDirectory implements AutoCloseable {
     return named.resolve(NAME);
   }
 
-  /** Null if there is none. */
+  /** Makes it private again if necessary. Null if there is none. */
   static @Nullable DiskDirectory openIfThere(Path named) throws IOException {
+    return openIfThere(named, true);
+  }
+
+  private static @Nullable DiskDirectory openIfThere(Path named, boolean mends) throws IOException {
     int descriptor = open(FilesAt.AT_FDCWD, NativeText.of(below(named)), AS_DIRECTORY);
     if (descriptor < 0) {
       return null;
@@ -64,7 +71,7 @@ public final class DiskDirectory implements AutoCloseable {
       if (stat.uid() != Processes.ownUser()) {
         throw new IOException(below(named) + " belongs to another user");
       }
-      if ((stat.mode() & 077) != 0) {
+      if (mends && isExposed(stat)) {
         FilesAt.setMode(descriptor, ".", 0700);
       }
       return directory;
@@ -72,6 +79,10 @@ public final class DiskDirectory implements AutoCloseable {
       directory.close();
       throw e;
     }
+  }
+
+  private static boolean isExposed(FileStat directory) {
+    return (directory.mode() & 077) != 0;
   }
 
   static DiskDirectory make(Path named) throws IOException {
@@ -122,15 +133,17 @@ public final class DiskDirectory implements AutoCloseable {
         : nearest(Objects.requireNonNull(named.getParent()));
   }
 
-  /** The free bytes there. Fails if this user could keep no pieces there. Changes nothing. */
-  public static long examine(Path named) throws IOException {
+  /** Fails if this user could keep no pieces there. Changes nothing. */
+  public static Examined examine(Path named) throws IOException {
     Path nearest = nearest(below(named));
-    try (DiskDirectory own = openIfThere(named);
+    try (DiskDirectory own = openIfThere(named, false);
         DiskDirectory above = new DiskDirectory(FilesAt.openDirectory(NativeText.of(nearest)))) {
       if (!Files.isWritable(nearest)) {
         throw new IOException("you may not write in " + nearest);
       }
-      return FilesystemStat.of((own != null ? own : above).descriptor).availableBytes();
+      return new Examined(
+          FilesystemStat.of((own != null ? own : above).descriptor).availableBytes(),
+          own != null && isExposed(FilesAt.stat(own.descriptor, "")) ? below(named) : null);
     }
   }
 
@@ -183,8 +196,19 @@ public final class DiskDirectory implements AutoCloseable {
     }
   }
 
-  /** Removes all pieces of this user, also while nodes use them. Other files stay. */
-  public static Cleared clear(Path named) throws IOException {
+  /**
+   * Removes all pieces of this user, also while nodes use them. Other files stay.
+   *
+   * @param given the directory that the user has named, or the private one in it; it must exist
+   */
+  public static Cleared clear(Path given) throws IOException {
+    LibC.INSTANCE.close(FilesAt.openDirectory(NativeText.of(given)));
+    Path real = given.toRealPath();
+    boolean isPrivate = real.endsWith(NAME) && !Files.exists(below(real));
+    return clearBelow(isPrivate ? Objects.requireNonNull(real.getParent()) : given);
+  }
+
+  private static Cleared clearBelow(Path named) throws IOException {
     long pieces = 0;
     long bytes = 0;
     try (DiskDirectory directory = openIfThere(named)) {

@@ -49,8 +49,14 @@ public final class DiskCacheCheck {
           directory + " " + refusal.get(),
           "give --disk-cache a directory on a disk of this host");
     }
-    return Finding.ok(
-        NAME, directory + ", " + Sizes.format(DiskDirectory.examine(directory)) + " free");
+    DiskDirectory.Examined examined = DiskDirectory.examine(directory);
+    if (examined.exposed() != null) {
+      return Finding.warn(
+          NAME,
+          "other users have access to " + examined.exposed(),
+          "give it mode 700, as a mount does when it uses the directory");
+    }
+    return Finding.ok(NAME, directory + ", " + Sizes.format(examined.freeBytes()) + " free");
   }
 
   private static Finding unusable(Path directory, @Nullable String why) {

@@ -1,6 +1,7 @@
 package io.regionfs.cache.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import io.regionfs.cache.disk.PieceStore.Found;
 import io.regionfs.posix.Memory;
@@ -136,6 +137,34 @@ class PieceFilesTest {
     Files.delete(foreign);
     assertThat(DiskDirectory.clear(directory).pieces()).isZero();
     assertThat(directory).isEmptyDirectory();
+  }
+
+  @Test
+  void clearingTakesThePrivateDirectoryTooAndRefusesWhatIsNoDirectory() throws IOException {
+    assertThat(write(open(4), key(0))).isTrue();
+    assertThatIOException()
+        .isThrownBy(() -> DiskDirectory.clear(directory.resolve("mistyped")))
+        .withMessageContaining("No such file");
+    assertThatIOException()
+        .isThrownBy(() -> DiskDirectory.clear(pieces().get(0)))
+        .withMessageContaining("Not a directory");
+
+    assertThat(DiskDirectory.clear(own())).isEqualTo(new DiskDirectory.Cleared(1, FILE_BYTES));
+    assertThat(directory).isEmptyDirectory();
+    assertThat(DiskDirectory.clear(directory).pieces()).isZero();
+  }
+
+  @Test
+  void anExaminationReportsAccessForOthersAndOnlyAUseEndsIt() throws IOException {
+    assertThat(DiskDirectory.examine(directory).exposed()).isNull();
+    assertThat(write(open(4), key(0))).isTrue();
+    var forAll = PosixFilePermissions.fromString("rwxrwxrwx");
+    Files.setPosixFilePermissions(own(), forAll);
+
+    assertThat(DiskDirectory.examine(directory).exposed()).isEqualTo(own());
+    assertThat(Files.getPosixFilePermissions(own())).isEqualTo(forAll);
+    assertThat(read(open(4), key(0), 0, 1)).isEqualTo(Found.PIECE);
+    assertThat(DiskDirectory.examine(directory).exposed()).isNull();
   }
 
   @ParameterizedTest
