@@ -103,6 +103,9 @@ final class KeeperCalls {
 
   private CompletableFuture<Void> beginLoad(ReadFiles ask) {
     Attributes file = attributes(new InodeId(ask.getInodes(0)));
+    if (ask.getWithoutBytes() && ask.getMayWait() && !peers.keeps(file, 0)) {
+      context.host().metadata().distrustRecentNodes(); // the caller takes this host for the keeper
+    }
     if (file.size() > 0 && file.isSmall() && peers.keeps(file, 0)) {
       if (ask.getWithoutBytes()) {
         return admission.onPagedOpen(file);

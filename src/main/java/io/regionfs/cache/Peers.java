@@ -169,6 +169,7 @@ final class Peers {
       return others(host.equals(self) ? tracker.join(own) : ask(host, call).getHoldersList());
     } catch (FsException e) {
       failed(host, e);
+      metadata.distrustRecentNodes(); // it may have left
       return List.of();
     }
   }

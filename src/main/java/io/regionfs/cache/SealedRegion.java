@@ -12,6 +12,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
 import java.time.Instant;
 import java.util.Objects;
@@ -194,7 +195,11 @@ final class SealedRegion extends ReadOnlyRegion {
     if (tolerant.get() != null) { // the kernel may have pages that were only tolerated
       context.origins().checkVersion(file, start);
     } else if (file.isSmall() && warm) {
+      NodeId keeper = context.peers().keeperOf(file, 0);
       checkPaged(start);
+      if (!keeper.equals(context.peers().keeperOf(file, 0))) {
+        checkPaged(start); // the call to that keeper has shown that it has left
+      }
     } else if (!admission.isLoose(file, nothing)
         || !own.lendLoose(nothing, upstream, (address, length) -> {}, false)) {
       admission.onOpen(file);

@@ -10,11 +10,13 @@ import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -139,6 +141,22 @@ class OriginLoadsTest extends CacheHosts {
 
     assertThat(loaded(cache)).isEqualTo(once);
     assertThat(late.cached().status().bytes()).isPositive();
+  }
+
+  @Test
+  void opensWithCachedPagesLoadFilesBeforeTheHostsKnowThatTheirKeeperHasLeft() {
+    write(12, 5000);
+    TestCache cache = start(3, 16 * MIB);
+    IntStream.range(0, 12).forEach(i -> assertThat(cache.read(host(0), "f" + i)).hasSize(5000));
+    assertThat(host(2).cached().all()).isNotEmpty();
+    cluster.pass(Duration.ofMillis(200)); // until the keeper's last answer no longer counts
+    host(2).stop();
+
+    for (int i = 0; i < 12; i++) {
+      InodeId file = cache.inode(host(0), "f" + i);
+      host(0).files().open(file, OPEN_PAGED, ModelFile.CALLER).close();
+      assertThat(IntStream.of(0, 1)).anyMatch(at -> host(at).cached().findWhole(file) != null);
+    }
   }
 
   @Test
