@@ -228,7 +228,7 @@ public final class CacheCalls {
       return outcome.build();
     }
     audit.holdIfHostsAway(copy);
-    long bytes = copy.presentBytes();
+    long bytes = copy.storedBytes();
     if (cached.evict(copy)) {
       outcome.setBytes(bytes);
     } else if (copy.isLastCopy()) {

@@ -61,7 +61,11 @@ final class Fetches {
     boolean first =
         keeps && (peers.isSpread(file) || !peers.tracker().knowsOther(file.inode(), peers.self()));
     return new CachedCopy.OfCache(
-        host.cacheOf(file.inode()), !first, keeps, peers.keepers().pathHashOf(file));
+        host.cacheOf(file.inode()),
+        !first,
+        keeps,
+        peers.keepers().pathHashOf(file),
+        context.origins().holesOf(file));
   }
 
   Fetch fetchOf(CachedCopy copy) {

@@ -9,11 +9,14 @@ import io.regionfs.cache.disk.DiskCache;
 import io.regionfs.data.ByteCounts;
 import io.regionfs.data.Holes;
 import io.regionfs.data.Origins;
+import io.regionfs.data.Origins.Range;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.posix.Memory;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
@@ -110,6 +113,28 @@ public final class OriginFiles {
     } else {
       origins.prepare(file.inode(), waited);
     }
+  }
+
+  /** Reads this version, except for its holes. Returns false if the range has nothing else. */
+  boolean read(Attributes file, Range range, long address, long since) {
+    if (file.allocatedBytes() < file.size() && hasUnknownHoles(file)) {
+      checkVersion(file, since); // a keeper has not opened the file
+    }
+    long offset = range.offset();
+    ExtentSet data = holesOf(file).dataIn(offset, offset + range.length());
+    if (data.bytes() < range.length()) {
+      Memory.fill(address, range.length(), (byte) 0);
+    }
+    data.forEach(
+        0,
+        Long.MAX_VALUE,
+        (from, to) ->
+            origins.read(
+                file.inode(),
+                new Range(from, (int) (to - from), range.until()),
+                address + from - offset,
+                Duration.ofNanos(environment.nanos() - since)));
+    return data.bytes() > 0;
   }
 
   /** Whether a file that {@link #checkVersion} has refused can be read as one that grows. */
@@ -226,7 +251,7 @@ public final class OriginFiles {
       InodeId top = copy.cache();
       if (top != null) {
         CacheCounts.Builder one = of.apply(top);
-        one.setCachedBytes(one.getCachedBytes() + copy.presentBytes());
+        one.setCachedBytes(one.getCachedBytes() + copy.storedBytes());
       }
     }
     return all.entrySet().stream().collect(toMap(Map.Entry::getKey, one -> one.getValue().build()));

@@ -67,13 +67,14 @@ final class OriginSource implements PieceSource.Last {
   /** Reads this version. */
   void read(Range range, long address, long since) {
     long now = context.environment().nanos();
+    boolean asked;
     reading.incrementAndGet();
     try {
-      context.host().origins().read(file.inode(), range, address, Duration.ofNanos(now - since));
+      asked = context.origins().read(file, range, address, since);
     } finally {
       reading.decrementAndGet();
     }
-    if (range.offset() == 0) { // later bytes may come from an earlier request
+    if (asked && range.offset() == 0) { // later bytes may come from an earlier request
       context.origins().versions().onConfirmed(file.inode(), now);
     }
     if (ticket == 0 && !missed.getAndSet(true)) {

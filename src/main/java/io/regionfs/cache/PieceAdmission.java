@@ -268,7 +268,10 @@ final class PieceAdmission {
   private boolean isAdmitted(Attributes file, int piece) {
     CachedCopy copy = cached.find(file.inode());
     return (copy != null && copy.isAdmitted(piece))
-        || context.origins().holesOf(file).contains(CachedCopy.startOf(piece));
+        || context
+            .origins()
+            .holesOf(file)
+            .cover(CachedCopy.startOf(piece), CachedCopy.lengthOf(file, piece));
   }
 
   @CanIgnoreReturnValue

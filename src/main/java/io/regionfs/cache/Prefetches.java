@@ -29,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongUnaryOperator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -298,8 +299,9 @@ final class Prefetches implements AutoCloseable {
 
     /** Takes the first piece with data from an offset on; -1 if there is none. */
     private static int takePiece(AtomicLong next, Attributes file, Holes holes) {
-      long offset =
-          holes.nextData(next.getAndUpdate(at -> holes.nextData(at) + CachedCopy.PIECE_BYTES));
+      LongUnaryOperator behind =
+          at -> CachedCopy.startOf(CachedCopy.pieceAt(holes.nextData(at)) + 1);
+      long offset = holes.nextData(next.getAndUpdate(behind));
       return offset < file.size() ? CachedCopy.pieceAt(offset) : -1;
     }
 

@@ -142,7 +142,7 @@ final class SealedRegion extends ReadOnlyRegion {
     }
     boolean peek =
         admits
-            && holes.nextData(offset) < range.until()
+            && !holes.cover(offset, range.length())
             && admission.onRead(file, offset, range.length())
             && !from.hasReadOrigin();
     // Each part arrives at the start of the buffer, so the last one comes first.
@@ -153,7 +153,7 @@ final class SealedRegion extends ReadOnlyRegion {
       if (admits) {
         own.await(start);
       }
-      if (holes.contains(start)) {
+      if (holes.cover(start, part.length())) {
         Memory.fill(staging.address(), part.length(), (byte) 0);
       } else if (!own.lend(part, staging, direct ? sink : ReadSink.into(staging, part.length()))) {
         from.read(part, new PieceTarget.Buffer(staging));

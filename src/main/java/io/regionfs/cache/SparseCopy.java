@@ -7,10 +7,9 @@ import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
-import io.regionfs.posix.KernelPage;
-import io.regionfs.posix.Memory;
 import io.regionfs.store.files.Pages;
 import java.util.ArrayList;
 import java.util.List;
@@ -52,31 +51,13 @@ final class SparseCopy {
   }
 
   private void writeData(long offset, TransferBuffer buffer, int length) {
-    for (int from = 0, to; from < length; from = to) {
-      boolean zeros = isZeroPage(buffer, from, length);
-      to = from;
-      do {
-        to = Math.min(length, to + KernelPage.BYTES);
-      } while (to < length && isZeroPage(buffer, to, length) == zeros);
-      if (zeros) {
-        skipped.add(new Zeros(offset + from, to - from));
-      } else {
-        target.write(offset + from, buffer, from, to - from);
-      }
-    }
-  }
-
-  /** Whether the page at this position of a buffer with so many bytes has only zeros. */
-  private static boolean isZeroPage(TransferBuffer buffer, int position, int length) {
-    long at = buffer.address() + position;
-    long end = buffer.address() + Math.min(length, position + KernelPage.BYTES);
-    while (at + Long.BYTES <= end && Memory.getLong(at) == 0) {
-      at += Long.BYTES;
-    }
-    while (at < end && Memory.getByte(at) == 0) {
-      at++;
-    }
-    return at == end;
+    ExtentSet data = Pages.withData(buffer.address(), length);
+    data.forEach(
+        0,
+        length,
+        (from, to) -> target.write(offset + from, buffer, (int) from, (int) (to - from)));
+    data.gaps(0, length)
+        .forEach(0, length, (from, to) -> skipped.add(new Zeros(offset + from, to - from)));
   }
 
   private void allocateUpTo(long bytes) {

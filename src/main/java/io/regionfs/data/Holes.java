@@ -1,13 +1,11 @@
 package io.regionfs.data;
 
+import io.regionfs.model.ExtentSet;
 import java.util.Arrays;
 
-/** The pieces of a file that its origin has no data for. They read as zeros. */
+/** The ranges of a file that its origin has no data for. They read as zeros. */
 public final class Holes {
   public static final Holes NONE = new Holes(new long[0]);
-
-  /** Holes begin and end at multiples of this, or at the file's end. */
-  public static final int UNIT_BYTES = 2 << 20;
 
   /** The first offset of each hole and the one behind it, ascending. */
   private final long[] bounds;
@@ -20,8 +18,19 @@ public final class Holes {
     return bounds.length == 0;
   }
 
-  public boolean contains(long offset) {
-    return nextData(offset) != offset;
+  /** Whether the range is within a hole. */
+  public boolean cover(long offset, long length) {
+    return nextData(offset) >= offset + length;
+  }
+
+  /** The parts of a range that are no holes. */
+  public ExtentSet dataIn(long offset, long end) {
+    ExtentSet data = new ExtentSet();
+    for (long from = nextData(offset), to; from < end; from = nextData(to)) {
+      to = Math.min(end, nextHole(from, end));
+      data.add(from, to);
+    }
+    return data;
   }
 
   /** The offset itself, or else the end of the hole that it is in. */

@@ -1,19 +1,32 @@
 package io.regionfs.origin;
 
 import io.regionfs.data.Holes;
+import io.regionfs.model.Block;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.OriginRead;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.PriorityQueue;
+import java.util.Queue;
 
 /** The {@link Holes} of a file as the answer to an {@link OriginRead} carries them. */
 final class HoleMaps {
-  /** Further holes are read as zeros. The answer stays one message. */
+  /** The largest ones; the others are read as zeros. The answer stays one message. */
   static final int MOST_HOLES = 1024;
 
   static final int BYTES_OF_A_HOLE = 2 * Long.BYTES;
+
+  private record Hole(long start, long end) {
+    long length() {
+      return end - start;
+    }
+  }
 
   private HoleMaps() {}
 
@@ -24,32 +37,48 @@ final class HoleMaps {
    */
   static long estimateBytes(FileStat file) {
     long lacking = file.size() - Math.max(1, file.allocatedBytes());
-    return lacking >= Holes.UNIT_BYTES ? lacking : 0;
+    return lacking >= Block.BYTES ? lacking : 0;
   }
 
   /** Writes the bounds of the holes that an open file shows. Returns their number of bytes. */
   static int write(int file, FileStat stat, int most, long address) {
-    long size = stat.size();
     int bytes = 0;
-    for (long at = 0;
-        stat.allocatedBytes() < size && at < size && bytes < most * BYTES_OF_A_HOLE; ) {
-      long data = LibC.INSTANCE.lseek(file, at, LibC.SEEK_DATA);
-      if (data < 0 && LibC.errno() != Errno.ENXIO.code()) {
-        break;
-      }
-      long end = data < 0 || data >= size ? size : data - data % Holes.UNIT_BYTES;
-      if (end > at) {
-        Memory.putLong(address + bytes, at);
-        Memory.putLong(address + bytes + Long.BYTES, end);
+    if (most > 0 && stat.allocatedBytes() < stat.size()) {
+      List<Hole> holes = new ArrayList<>(findLargest(file, stat.size(), most));
+      holes.sort(Comparator.comparingLong(Hole::start));
+      for (Hole hole : holes) {
+        Memory.putLong(address + bytes, hole.start);
+        Memory.putLong(address + bytes + Long.BYTES, hole.end);
         bytes += BYTES_OF_A_HOLE;
       }
-      long hole = end == size ? -1 : LibC.INSTANCE.lseek(file, data, LibC.SEEK_HOLE);
-      if (hole <= Math.max(at, data)) {
-        break;
-      }
-      at = (hole + Holes.UNIT_BYTES - 1) / Holes.UNIT_BYTES * Holes.UNIT_BYTES;
     }
     return bytes;
+  }
+
+  /**
+   * Each search may be a request to a server. So once there are enough holes, they skip ever more
+   * of the file, and a terabyte takes some thousands.
+   */
+  private static Collection<Hole> findLargest(int file, long size, int most) {
+    Queue<Hole> largest = new PriorityQueue<>(Comparator.comparingLong(Hole::length));
+    for (long at = 0; at < size; ) {
+      long start = LibC.INSTANCE.lseek(file, at, LibC.SEEK_HOLE);
+      if (start < at || start >= size) {
+        break;
+      }
+      long end = LibC.INSTANCE.lseek(file, start, LibC.SEEK_DATA);
+      end = end < 0 && LibC.errno() == Errno.ENXIO.code() ? size : Math.min(end, size);
+      if (end <= start) {
+        break;
+      }
+      largest.add(new Hole(start, end));
+      at = end;
+      if (largest.size() > most) {
+        largest.remove();
+        at += Math.max(OriginService.MOST_BYTES, end / most) & -Block.BYTES;
+      }
+    }
+    return largest;
   }
 
   static Holes read(long address, int bytes) {

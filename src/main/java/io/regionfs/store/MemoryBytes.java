@@ -6,6 +6,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.memory.MappedMemory;
+import io.regionfs.store.files.Pages;
 import io.regionfs.store.keys.MappedChunk;
 
 /**
@@ -136,32 +137,11 @@ public final class MemoryBytes {
 
   private static boolean isZeroAt(long address, long length) {
     try {
-      boolean zero = hasOnlyZeros(address, length);
+      boolean zero = Pages.hasOnlyZeros(address, length);
       MappedMemory.raisePendingFault();
       return zero;
     } catch (InternalError e) {
       throw missingPage(Errno.EIO);
     }
-  }
-
-  private static boolean hasOnlyZeros(long address, long length) {
-    long at = address;
-    long end = address + length;
-    while (at < end && (at & (Long.BYTES - 1)) != 0) {
-      if (Memory.getByte(at++) != 0) {
-        return false;
-      }
-    }
-    for (; at + Long.BYTES <= end; at += Long.BYTES) {
-      if (Memory.getLong(at) != 0) {
-        return false;
-      }
-    }
-    while (at < end) {
-      if (Memory.getByte(at++) != 0) {
-        return false;
-      }
-    }
-    return true;
   }
 }

@@ -4,7 +4,9 @@ import static io.regionfs.store.SpareRegion.PIECE_BYTES;
 
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
 import io.regionfs.store.files.Pages;
 import io.regionfs.store.keys.Exposures;
@@ -13,11 +15,14 @@ import io.regionfs.store.keys.MappedChunk;
 import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.verbs.Fabric;
 import java.util.function.Consumer;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The memory of a {@link SpareRegion}. A hole is a missing piece here, and no zeros. So whenever
- * the region's lock is free, each page in its set has the file's bytes, and no other host is told
- * of a hole. That keeps the reads of peers right whatever is evicted meanwhile.
+ * The memory of a {@link SpareRegion}. A hole is a missing piece here, and no zeros, except within
+ * a piece that was stored with holes. So whenever the region's lock is free, each page in its set
+ * has the file's bytes, and other hosts are told only of the holes in those pieces. That keeps the
+ * reads of peers right whatever is evicted meanwhile.
  */
 final class PieceMemory {
   private final RegionSlot slot;
@@ -28,6 +33,9 @@ final class PieceMemory {
   /** Guarded by the exclusive lock. */
   private boolean losesPieces;
 
+  /** The present pieces that have holes; null: there was none. Changes under the exclusive lock. */
+  private @Nullable ExtentSet withHoles;
+
   PieceMemory(RegionSlot slot, RegionMemory memory, RegionLock lock, Fabric fabric) {
     this.slot = slot;
     this.memory = memory;
@@ -36,45 +44,96 @@ final class PieceMemory {
   }
 
   /**
-   * Has the source write a piece. That of a large file gets its memory through a mapping and
-   * without the lock, and so in parallel with others. The source writes straight there, unless the
-   * device would pin each piece.
+   * Has the source write a piece: straight into its memory, unless the piece is small, may have
+   * holes, or the device would pin it. Returns the bytes of memory that it takes.
    *
-   * @param buffers lends a buffer for the other cases
+   * @param buffers lends a buffer for those cases
    */
-  void fill(
+  long fill(
       SpareRegion.Piece piece,
       Consumer<TransferBuffer> source,
       Consumer<Consumer<TransferBuffer>> buffers) {
-    long offset = piece.offset();
-    int length = piece.length();
-    if (!piece.isMapped()) {
-      buffers.accept(
-          source.andThen(
-              all -> store(piece, () -> memory.write(0, length, new MemorySource(all.address())))));
-      return;
+    long[] taken = {Pages.up(piece.length())};
+    boolean inPlace = piece.isMapped() && !piece.mayHaveHoles() && !fabric.pinsFiles();
+    if (!inPlace || !fillUnlocked(piece, fd -> tryInPlace(piece, fd, source))) {
+      buffers.accept(source.andThen(buffer -> taken[0] = storeFrom(piece, buffer.address())));
     }
+    return taken[0];
+  }
+
+  private boolean tryInPlace(SpareRegion.Piece piece, int fd, Consumer<TransferBuffer> source) {
+    try (TransferBuffer own = memory.tryMapToFill(fabric, fd, piece.offset(), piece.length())) {
+      if (own != null) {
+        source.accept(own);
+      }
+      return own != null;
+    }
+  }
+
+  private long storeFrom(SpareRegion.Piece piece, long address) {
+    int length = piece.length();
+    ExtentSet data =
+        piece.mayHaveHoles() ? Pages.withData(address, length) : ExtentSet.of(0, length);
+    if (data.bytes() == 0) { // the file has to reach the piece
+      data.add(0, Math.min(length, KernelPage.BYTES));
+    }
+    if (piece.isMapped() && data.bytes() == length) {
+      boolean unused =
+          fillUnlocked(
+              piece,
+              fd -> {
+                memory.fill(fd, piece.offset(), address, length);
+                return true;
+              });
+    } else {
+      store(piece, () -> write(piece, address, data));
+    }
+    return Pages.up(data.bytes());
+  }
+
+  private void write(SpareRegion.Piece piece, long address, ExtentSet data) {
+    long offset = piece.offset();
+    data.forEach(
+        0,
+        piece.length(),
+        (from, to) -> memory.write(offset + from, to - from, new MemorySource(address + from)));
+    if (data.bytes() < piece.length()) {
+      withHoles = withHoles != null ? withHoles : new ExtentSet();
+      withHoles.add(offset, offset + Pages.up(piece.length()));
+    }
+  }
+
+  /**
+   * Gives a piece its memory through a mapping and without the lock, and so in parallel with
+   * others.
+   *
+   * @param fills gets a descriptor of the file, and says whether it has stored the piece
+   */
+  private boolean fillUnlocked(SpareRegion.Piece piece, IntPredicate fills) {
+    long offset = piece.offset();
     int fd;
     lock.exclusiveToWrite();
     try {
-      fd = memory.openToFill(offset + length);
+      fd = memory.openToFill(offset + piece.length());
     } finally {
       lock.unlockExclusive();
     }
-    try (TransferBuffer own =
-        fabric.pinsFiles() ? null : memory.tryMapToFill(fabric, fd, offset, length)) {
-      if (own != null) {
-        source.accept(own);
-      } else {
-        buffers.accept(source.andThen(buffer -> memory.fill(fd, offset, buffer.address(), length)));
-      }
-    } catch (RuntimeException | Error e) {
-      memory.cancelFill(fd, offset, (int) Pages.up(piece.length()));
-      throw e;
+    boolean filled = false;
+    try {
+      filled = fills.test(fd);
     } finally {
-      LibC.INSTANCE.close(fd);
+      try {
+        if (!filled) {
+          memory.cancelFill(fd, offset, (int) Pages.up(piece.length()));
+        }
+      } finally {
+        LibC.INSTANCE.close(fd);
+      }
     }
-    store(piece, () -> memory.endFill(offset, offset + length));
+    if (filled) {
+      store(piece, () -> memory.endFill(offset, offset + piece.length()));
+    }
+    return filled;
   }
 
   private void store(SpareRegion.Piece piece, Runnable addPages) {
@@ -85,18 +144,35 @@ final class PieceMemory {
       if (piece.isAwaited()) {
         slot.growTo(offset + piece.length());
       } else { // an eviction has freed only what was there by then
-        memory.free(offset, offset + Pages.up(piece.length()));
+        forget(offset, offset + Pages.up(piece.length()));
       }
     } finally {
       lock.unlockExclusive();
     }
   }
 
-  /** For assertions. False if the range is known to have a hole. */
+  /** For assertions. False if a part of the range is known to be missing. */
   boolean mayHave(long offset, long length) {
     return slot.isDirect()
         || !memory.isLoaded()
-        || memory.extents().contains(offset, offset + length);
+        || endOfPresent(offset, offset + length) >= offset + length;
+  }
+
+  /** Where the next missing piece begins, or else an offset from {@code enough} on. */
+  private long endOfPresent(long offset, long enough) {
+    long end = offset;
+    for (long before = -1; end > before && end < enough; ) {
+      before = end;
+      end = memory.extents().nextGap(withHoles == null ? end : withHoles.nextGap(end));
+    }
+    return end;
+  }
+
+  private void forget(long offset, long end) {
+    if (withHoles != null) {
+      withHoles.remove(offset, end);
+    }
+    memory.free(offset, end);
   }
 
   void free(long offset, long end) {
@@ -104,7 +180,7 @@ final class PieceMemory {
     try {
       losesPieces = true;
       memory.closeExposures(offset, end);
-      memory.free(offset, end);
+      forget(offset, end);
     } finally {
       lock.unlockExclusive();
     }
@@ -115,11 +191,11 @@ final class PieceMemory {
    * eviction breaks no read of a neighbour. The caller holds the exclusive lock.
    */
   LentRegion.Exposed expose(KeyRequest ask, Exposures exposures) {
-    long hole = memory.extents().nextGap(ask.from());
-    if (hole == ask.from()) {
+    long missing = endOfPresent(ask.from(), ask.to());
+    if (missing == ask.from()) {
       throw new FsException(Errno.EIO, "that piece of the cached copy was evicted");
     }
-    return new KeyGrant(memory, slot, exposures, ask.endingBy(hole), hole)
+    return new KeyGrant(memory, slot, exposures, ask.endingBy(missing), missing)
         .inPiecesOf(losesPieces ? PIECE_BYTES : MappedChunk.BYTES)
         .answer(false);
   }

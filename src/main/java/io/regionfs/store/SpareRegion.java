@@ -29,6 +29,9 @@ public final class SpareRegion {
     /** Whether the file is so large that a mapping pays. */
     boolean isMapped();
 
+    /** If so, its pages of zeros get no memory. */
+    boolean mayHaveHoles();
+
     /** False after its eviction. Its bytes are then freed instead of stored. */
     boolean isAwaited();
   }
@@ -54,20 +57,20 @@ public final class SpareRegion {
   }
 
   /**
-   * Has the source write a piece.
+   * Has the source write a piece. Returns the bytes of memory that it takes.
    *
    * @param buffers lends a buffer, if the source cannot write into the piece itself
    */
-  public void fill(
+  public long fill(
       Piece piece, Consumer<TransferBuffer> source, Consumer<Consumer<TransferBuffer>> buffers) {
-    pieces.fill(piece, source, buffers);
+    return pieces.fill(piece, source, buffers);
   }
 
   public void free(long offset, long end) {
     pieces.free(offset, end);
   }
 
-  /** For assertions. False if the range is known to have a hole. */
+  /** For assertions. False if a part of the range is known to be missing. */
   public boolean mayHave(long offset, long length) {
     return pieces.mayHave(offset, length);
   }

@@ -15,6 +15,7 @@ import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -112,6 +113,76 @@ class OriginLoadsTest extends CacheHosts {
       assertThat(host.cached().status().bytes()).isLessThanOrEqualTo(2 * PIECE);
     }
     assertThat(loaded(cache)).isEqualTo(2 * PIECE);
+  }
+
+  /** Gives so many pages of a new sparse file random bytes. Returns the file's bytes. */
+  private byte[] scatter(int size, int pages) throws IOException {
+    Random random = new Random(SimulatedCluster.SEED);
+    byte[] bytes = new byte[size];
+    try (RandomAccessFile sparse = new RandomAccessFile(origin.resolve("f0").toFile(), "rw")) {
+      sparse.setLength(size);
+      for (int page : random.ints(0, size / PAGE).distinct().limit(pages).toArray()) {
+        byte[] data = new byte[PAGE];
+        random.nextBytes(data);
+        System.arraycopy(data, 0, bytes, page * PAGE, PAGE);
+        sparse.seek((long) page * PAGE);
+        sparse.write(data);
+      }
+    }
+    return bytes;
+  }
+
+  /** The file is ten times a host's memory. */
+  @ParameterizedTest
+  @CsvSource({"1, 20, true", "3, 20, true", "3, 20, false", "3, 300, true", "3, 300, false"})
+  void holesWithinPiecesTakeNoMemoryAndNoTransfer(int hosts, int pages, boolean prefetched)
+      throws IOException {
+    byte[] bytes = scatter(40 * MIB + 5, pages);
+    TestCache cache = start(hosts, 4 * MIB);
+    if (prefetched) {
+      assertThat(cluster.operator().prefetch(host(0), List.of(cache.inode(host(0), "f0")), 0))
+          .containsOnly(new ReplicaMessages.Outcome(true, bytes.length, ""));
+    }
+
+    for (NodeHost host : cluster.running()) {
+      assertSame(cache.read(host, "f0"), bytes);
+      assertThat(host.cached().status().bytes()).isLessThanOrEqualTo((long) pages * PAGE);
+    }
+
+    assertThat(loaded(cache)).isEqualTo((long) pages * PAGE);
+    assertThat(cache.listed(host(0)).cachedBytes()).isBetween(loaded(cache), hosts * loaded(cache));
+  }
+
+  @Test
+  void ofTooManyHolesTheSmallestAreLoadedButTakeNoMemory() throws IOException {
+    byte[] bytes = scatter(16 * MIB, 2000);
+    try (RandomAccessFile sparse = new RandomAccessFile(origin.resolve("f0").toFile(), "rw")) {
+      sparse.setLength(1L << 40);
+    }
+    TestCache cache = start(1, 12 * MIB);
+
+    assertThat(cluster.operator().prefetch(host(0), List.of(cache.inode(host(0), "f0")), 0))
+        .containsOnly(new ReplicaMessages.Outcome(true, 1L << 40, ""));
+
+    try (OpenFile file = cache.open(host(0), "f0")) {
+      IntStream.range(0, 16).forEach(mib -> check(host(0), file, bytes, mib * MIB, MIB));
+    }
+    assertThat(host(0).cached().status().bytes()).isBetween(2000L * PAGE, 2002L * PAGE);
+    assertThat(loaded(cache)).isLessThan(12 * MIB);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {MIB / 2, 3 * MIB / 2, 2 * PIECE})
+  void aHostThatKnowsNoHolesReadsThemFromAnother(int size) throws IOException {
+    byte[] bytes = scatter(size, 30);
+    TestCache cache = start(3, 16 * MIB);
+    assertSame(cache.read(host(0), "f0"), bytes);
+    Files.delete(origin.resolve("f0"));
+
+    for (NodeHost host : cluster.running()) {
+      assertSame(cache.read(host, "f0"), bytes);
+      assertThat(host.cached().status().bytes()).isLessThanOrEqualTo(30 * PAGE);
+    }
   }
 
   @ParameterizedTest

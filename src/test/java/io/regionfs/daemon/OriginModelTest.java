@@ -12,8 +12,11 @@ import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.simulation.SimulatedDisk;
 import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -125,7 +128,29 @@ class OriginModelTest {
   private void change(Path origin, String name) {
     int size = SIZES[random.nextInt(SIZES.length)];
     byte[] bytes = TestCache.write(origin.resolve(name), size, random.nextLong());
+    if (random.nextBoolean()) {
+      punchHoles(origin.resolve(name), bytes);
+    }
     versions.computeIfAbsent(name, key -> new ArrayList<>()).add(bytes);
+  }
+
+  /** Writes the file again without some ranges, but with its first bytes and its time. */
+  private void punchHoles(Path path, byte[] bytes) {
+    try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "rw")) {
+      FileTime modified = Files.getLastModifiedTime(path);
+      file.setLength(0);
+      file.setLength(bytes.length);
+      for (int at = 0; at < bytes.length; ) {
+        int hole = Math.min(bytes.length, at + 8 + random.nextInt(1 << random.nextInt(22)));
+        file.seek(at);
+        file.write(bytes, at, hole - at);
+        at = Math.min(bytes.length, hole + random.nextInt(1 << random.nextInt(24)));
+        Arrays.fill(bytes, hole, at, (byte) 0);
+      }
+      Files.setLastModifiedTime(path, modified);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   private void read(TestCache cache, NodeHost host, String name) {

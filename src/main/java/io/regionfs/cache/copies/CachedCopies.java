@@ -288,6 +288,11 @@ public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Own
     table.onFillFailed(copy, why);
   }
 
+  @Override
+  public void onResized(CachedPiece piece, long bytes) {
+    table.resize(piece, bytes);
+  }
+
   /** Evicts the excess. Returns false if held copies still exceed the budget. */
   @Override
   public boolean reclaim() {

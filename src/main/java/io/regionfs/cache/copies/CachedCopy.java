@@ -3,6 +3,7 @@ package io.regionfs.cache.copies;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.cache.copies.CachedPiece.State;
 import io.regionfs.data.BackingFile;
+import io.regionfs.data.Holes;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
@@ -45,6 +46,7 @@ public final class CachedCopy {
 
   // These change under the monitor.
   private volatile long bytes;
+  private volatile long awaitedBytes;
   private volatile long presentBytes;
   private volatile long evictedPieces;
 
@@ -78,13 +80,18 @@ public final class CachedCopy {
    * @param duplicate whether another host may have them
    * @param atKeeper whether this host loads them for the cluster
    * @param pathHash from which its keepers follow; 0: they follow from its inode
+   * @param holes of the file, as far as this host knows them
    */
-  public record OfCache(InodeId top, boolean duplicate, boolean atKeeper, long pathHash) {}
+  public record OfCache(
+      InodeId top, boolean duplicate, boolean atKeeper, long pathHash, Holes holes) {}
 
   /** Counts the memory of all copies. */
   interface Owner {
     /** The machine has had no memory for a piece. */
     void onFillFailed(CachedCopy copy, FsException why);
+
+    /** A piece has arrived, and takes other memory than it was admitted with. */
+    void onResized(CachedPiece piece, long bytes);
 
     void onHoldChanged(CachedCopy copy);
   }
@@ -141,8 +148,14 @@ public final class CachedCopy {
     return bytes;
   }
 
+  /** The length of its present pieces. */
   public long presentBytes() {
     return presentBytes;
+  }
+
+  /** The same without their holes. */
+  public synchronized long storedBytes() {
+    return Math.min(presentBytes, bytes - awaitedBytes);
   }
 
   /** How many pieces it has lost. */
@@ -186,8 +199,8 @@ public final class CachedCopy {
     return is(index, CachedPiece::isAwaited);
   }
 
-  public synchronized boolean awaitsAny() {
-    return !evicted && bytes > Pages.up(presentBytes);
+  public boolean awaitsAny() {
+    return !evicted && awaitedBytes > 0;
   }
 
   public boolean isAdmitted(int index) {
@@ -203,13 +216,21 @@ public final class CachedCopy {
         : Objects.requireNonNullElse(unclaimed.ceiling(from), unclaimed.first());
   }
 
-  synchronized CachedPiece admit(int index) {
+  synchronized CachedPiece admit(int index, long pieceBytes) {
     assert !admitted.containsKey(index) : "piece " + index + " is not absent";
-    CachedPiece piece = new CachedPiece(this, index);
+    CachedPiece piece = new CachedPiece(this, index, pieceBytes);
     admitted.put(index, piece);
     unclaimed.add(index);
-    bytes += piece.bytes();
+    bytes += pieceBytes;
+    awaitedBytes += pieceBytes;
     return piece;
+  }
+
+  /** For an awaited piece. The caller holds the owner's monitor. */
+  synchronized void resize(CachedPiece piece, long pieceBytes) {
+    bytes += pieceBytes - piece.bytes();
+    awaitedBytes += pieceBytes - piece.bytes();
+    piece.resize(pieceBytes);
   }
 
   /**
@@ -270,7 +291,10 @@ public final class CachedCopy {
         };
     try {
       if (awaits(index)) {
-        region.fill(piece, read, buffers);
+        long taken = region.fill(piece, read, buffers);
+        if (taken != piece.bytes()) {
+          owner.onResized(piece, taken);
+        }
         onStored(piece);
       }
     } catch (FsException e) {
@@ -285,6 +309,7 @@ public final class CachedCopy {
     if (!piece.is(State.EVICTED)) {
       piece.moveTo(State.PRESENT);
       presentBytes += lengthOf(piece.index);
+      awaitedBytes -= piece.bytes();
     }
   }
 
@@ -328,10 +353,10 @@ public final class CachedCopy {
     }
   }
 
-  /** As {@link Region#passThrough}; null unless the copy is whole. */
+  /** As {@link Region#passThrough}; null unless the copy is whole. The kernel would fill holes. */
   public @Nullable BackingFile passThrough() {
     synchronized (this) {
-      if (evicted || !isWhole()) {
+      if (evicted || storedBytes() < file.size()) {
         return null;
       }
       passing++;
@@ -429,6 +454,7 @@ public final class CachedCopy {
       return false;
     }
     presentBytes -= piece.is(State.PRESENT) ? lengthOf(piece.index) : 0;
+    awaitedBytes -= piece.isAwaited() ? piece.bytes() : 0;
     piece.moveTo(State.EVICTED);
     unclaimed.remove(piece.index);
     bytes -= piece.bytes();
@@ -437,7 +463,7 @@ public final class CachedCopy {
   }
 
   void free(CachedPiece piece) {
-    region.free(startOf(piece.index), startOf(piece.index) + piece.bytes());
+    region.free(startOf(piece.index), startOf(piece.index) + Pages.up(piece.length()));
     synchronized (this) {
       piece.freed = true;
       if (piece.arrival == null) {
@@ -456,11 +482,13 @@ public final class CachedCopy {
       assert unclaimed.contains(piece.index) == piece.is(State.ADMITTED) : piece.key();
       assert piece.arrival != null || !(piece.is(State.UNDER_WAY) || piece.freed) : piece.key();
       if (piece.is(State.PRESENT)) {
-        assert region.mayHave(startOf(piece.index), piece.bytes()) : piece.key() + " has a hole";
+        assert region.mayHave(piece.offset(), piece.length()) : piece.key() + " has a hole";
         present += lengthOf(piece.index);
       }
     }
     assert present == presentBytes && bytes == CachedPiece.bytesOf(admitted()) : inode();
+    assert awaitedBytes
+        == CachedPiece.bytesOf(admitted().stream().filter(CachedPiece::isAwaited).toList());
     assert !lastCopy || canRestore() : "the last copy of " + inode() + " has lost a piece";
   }
 }

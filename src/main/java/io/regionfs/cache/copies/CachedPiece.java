@@ -1,7 +1,7 @@
 package io.regionfs.cache.copies;
 
+import io.regionfs.model.Attributes;
 import io.regionfs.store.SpareRegion;
-import io.regionfs.store.files.Pages;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -48,7 +48,7 @@ final class CachedPiece implements SpareRegion.Piece {
   /** Whether this host was its keeper when it was admitted. */
   boolean atKeeper;
 
-  /** Its length less all that was read of it: what an eviction now would waste. */
+  /** Its data less all that was read of it: what an eviction now would waste. */
   int unreadBytes;
 
   /** Until then a reader is expected for its unread bytes. */
@@ -56,7 +56,11 @@ final class CachedPiece implements SpareRegion.Piece {
 
   private int pagedBytes;
 
-  CachedPiece(CachedCopy copy, int index) {
+  /** The memory that it takes. Changes under both monitors. */
+  private volatile int bytes;
+
+  CachedPiece(CachedCopy copy, int index, long bytes) {
+    this.bytes = (int) bytes;
     this.copy = copy;
     this.index = index;
   }
@@ -84,7 +88,12 @@ final class CachedPiece implements SpareRegion.Piece {
   }
 
   long bytes() {
-    return Pages.up(copy.lengthOf(index));
+    return bytes;
+  }
+
+  void resize(long taken) {
+    bytes = (int) taken;
+    unreadBytes = Math.min(unreadBytes, bytes);
   }
 
   /**
@@ -120,6 +129,12 @@ final class CachedPiece implements SpareRegion.Piece {
   @Override
   public boolean isMapped() {
     return copy.isMapped();
+  }
+
+  @Override
+  public boolean mayHaveHoles() {
+    Attributes file = copy.file();
+    return file.hasOrigin() && (file.allocatedBytes() < file.size() || bytes < length());
   }
 
   @Override

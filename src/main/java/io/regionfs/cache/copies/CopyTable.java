@@ -212,6 +212,14 @@ final class CopyTable {
     freeing.forEach(Runnable::run);
   }
 
+  synchronized void resize(CachedPiece piece, long bytes) {
+    if (piece.isAwaited()) {
+      budget.add(bytes - piece.bytes());
+      order.resize(piece, bytes - piece.bytes());
+      piece.copy.resize(piece, bytes);
+    }
+  }
+
   void onFillFailed(CachedCopy copy, FsException why) {
     synchronized (this) {
       copy.admitted().forEach(credit::payFor);

@@ -3,6 +3,7 @@ package io.regionfs.cache.copies;
 import static io.regionfs.cache.copies.CachedPiece.bytesOf;
 
 import io.regionfs.cache.copies.PieceClaim.Reason;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.store.SpareRegions;
@@ -68,15 +69,25 @@ final class Displacement {
         order.used(piece);
         continue;
       }
-      piece = copy.admit(index);
+      piece = copy.admit(index, expectedBytes(claim.file(), index, cached));
       piece.duplicate = cached != null && cached.duplicate();
       piece.atKeeper = cached != null && cached.atKeeper();
-      piece.unreadBytes = claim.ticket() != 0 ? 0 : copy.lengthOf(index);
+      piece.unreadBytes = claim.ticket() != 0 ? 0 : (int) Math.min(piece.length(), piece.bytes());
       piece.expectedUntilNanos = now + (claim.reason() == Reason.AHEAD ? EXPECTED_NANOS : 0);
       budget.add(piece.bytes());
       order.added(piece, claim.ticket() != 0);
     }
     return copy;
+  }
+
+  /** A piece takes at least one page, and none for its holes. */
+  private static long expectedBytes(
+      Attributes file, int index, CachedCopy.@Nullable OfCache cached) {
+    long start = CachedCopy.startOf(index);
+    int length = CachedCopy.lengthOf(file, index);
+    boolean dense = cached == null || cached.holes().isEmpty();
+    return Pages.up(
+        dense ? length : Math.max(1, cached.holes().dataIn(start, start + length).bytes()));
   }
 
   private boolean makeRoom(
@@ -87,7 +98,7 @@ final class Displacement {
     long more = 0;
     for (int index = claim.first(); index < claim.end(); index++) {
       CachedPiece piece = own == null ? null : own.piece(index);
-      more += piece == null ? Pages.up(CachedCopy.lengthOf(claim.file(), index)) : 0;
+      more += piece == null ? expectedBytes(claim.file(), index, cached) : 0;
       if (more > budget.roomBytes() || (piece != null && piece.is(CachedPiece.State.EVICTED))) {
         return false;
       }

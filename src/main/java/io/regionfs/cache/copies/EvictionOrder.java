@@ -105,6 +105,10 @@ final class EvictionOrder {
     }
   }
 
+  void resize(CachedPiece piece, long moreBytes) {
+    protectedBytes += protectedOnes.containsKey(piece) ? moreBytes : 0;
+  }
+
   boolean hasEvicted(CachedPiece.Key piece) {
     return evicted.containsKey(piece) || evictedDuplicates.containsKey(piece);
   }

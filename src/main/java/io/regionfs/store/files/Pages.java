@@ -1,9 +1,11 @@
 package io.regionfs.store.files;
 
+import io.regionfs.model.ExtentSet;
 import io.regionfs.posix.KernelPage;
+import io.regionfs.posix.Memory;
 import io.regionfs.posix.mounts.HugePages;
 
-/** Rounding to the pages in which tmpfs gives memory. */
+/** The pages in which tmpfs gives memory. */
 public final class Pages {
 
   /** Of a huge page. */
@@ -31,6 +33,39 @@ public final class Pages {
    */
   public static long upHuge(long position) {
     return (position + HUGE_BYTES - 1) & -HUGE_BYTES;
+  }
+
+  /** The pages of a buffer that have other bytes than zeros, by their positions in it. */
+  public static ExtentSet withData(long address, int length) {
+    ExtentSet data = new ExtentSet();
+    for (int at = 0, end; at < length; at = end) {
+      end = Math.min(length, at + KernelPage.BYTES);
+      if (!hasOnlyZeros(address + at, end - at)) {
+        data.add(at, end);
+      }
+    }
+    return data;
+  }
+
+  public static boolean hasOnlyZeros(long address, long length) {
+    long at = address;
+    long end = address + length;
+    while (at < end && (at & (Long.BYTES - 1)) != 0) {
+      if (Memory.getByte(at++) != 0) {
+        return false;
+      }
+    }
+    for (; at + Long.BYTES <= end; at += Long.BYTES) {
+      if (Memory.getLong(at) != 0) {
+        return false;
+      }
+    }
+    while (at < end) {
+      if (Memory.getByte(at++) != 0) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** The end of the chunk that contains a position. */
