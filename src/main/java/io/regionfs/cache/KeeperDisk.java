@@ -19,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Function;
@@ -47,7 +48,15 @@ final class KeeperDisk {
   /** Reads of one piece share its load. */
   private final Map<PieceKey, CompletableFuture<Void>> loading = new ConcurrentHashMap<>();
 
-  private record OfCache(Instant began, KnownPieces known, LongAdder readBytes) {}
+  /**
+   * @param loadNanos the moving average of its loads from the origin; 0: there was none
+   */
+  private record OfCache(
+      Instant began, KnownPieces known, LongAdder readBytes, AtomicLong loadNanos) {
+    OfCache(Instant began) {
+      this(began, new KnownPieces(), new LongAdder(), new AtomicLong());
+    }
+  }
 
   private final class RecentFile {
     final Lock asking = environment.newLock();
@@ -75,8 +84,7 @@ final class KeeperDisk {
     try {
       Piece piece = new Piece(file, CachedCopy.pieceAt(range.offset()), since);
       return piece.read(range, address)
-          || ((range.length() == piece.length || (!piece.isPeek(range) && disk.isTaking()))
-              && piece.loadOnce(range, address, origin));
+          || (piece.isWorthLoading(range) && piece.loadOnce(range, address, origin));
     } catch (InterruptedException e) {
       throw FetchPool.interrupted(file.inode(), e);
     }
@@ -127,9 +135,7 @@ final class KeeperDisk {
       this.since = since;
       this.state = recent(file.inode());
       this.cache =
-          caches.computeIfAbsent(
-              place.cache(),
-              top -> new OfCache(environment.timeOfDay(), new KnownPieces(), new LongAdder()));
+          caches.computeIfAbsent(place.cache(), top -> new OfCache(environment.timeOfDay()));
       this.sampled = length < file.size() && !place.bucket();
       String version =
           file.size() + " " + file.mtime() + " " + file.btime() + " " + (sampled ? confirm() : 0);
@@ -155,7 +161,12 @@ final class KeeperDisk {
       boolean known = cache.known.has(file.inode(), index);
       int offset = (int) (range.offset() - CachedCopy.startOf(index));
       Outcome outcome =
-          disk.read(key, new DiskCache.Part(length, offset, range.length()), address, known);
+          disk.read(
+              key,
+              new DiskCache.Part(length, offset, range.length()),
+              address,
+              known,
+              cache.loadNanos.get());
       boolean read = outcome == Outcome.READ || outcome == Outcome.QUEUED;
       if (read && !known) {
         long unused = confirm();
@@ -170,8 +181,12 @@ final class KeeperDisk {
       return read;
     }
 
+    boolean isWorthLoading(Range range) {
+      return range.length() == length || (!isPeek(range) && disk.isTaking(cache.loadNanos.get()));
+    }
+
     /** As in {@link PieceAdmission}: the first read of a large file may be all, if it is short. */
-    boolean isPeek(Range range) {
+    private boolean isPeek(Range range) {
       boolean first = !state.missed;
       state.missed = true;
       return first && !file.isSmall() && range.length() < PieceAdmission.STREAMED_BYTES;
@@ -179,13 +194,18 @@ final class KeeperDisk {
 
     private void load(long until, long address, ObjLongConsumer<Range> origin) {
       long start = CachedCopy.startOf(index);
+      long began = environment.nanos();
       origin.accept(new Range(start, length, Math.max(until, start + length)), address);
+      long took = Math.max(1, environment.nanos() - began);
+      long usual = cache.loadNanos.updateAndGet(old -> old == 0 ? took : old + (took - old) / 4);
       if (!sampled) {
         state.sample = 0L;
       }
-      var unused =
-          disk.write(key, address, length, cache.began)
-              .thenAccept(stored -> cache.known.set(file.inode(), index, length, stored));
+      if (!cache.known.has(file.inode(), index) || !disk.lagsBehind(usual)) {
+        var unused =
+            disk.write(key, address, length, cache.began)
+                .thenAccept(stored -> cache.known.set(file.inode(), index, length, stored));
+      }
     }
 
     /** Loads the whole piece, also for a part of it, unless another thread has just done that. */

@@ -14,12 +14,11 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * Uses a {@link PieceStore} in threads of its own, so that it can only cost speed. A write is
- * queued, or dropped if the disk is behind. A read is given up after {@link #PATIENCE}. Safe for
- * use by many threads.
+ * queued, or dropped if the disk is behind. A read is given up after {@link #PATIENCE}, and not
+ * begun while the disk {@linkplain DiskPace lags} behind the origin. Safe for use by many threads.
  */
 public final class DiskCache implements AutoCloseable {
   private static final Duration PATIENCE = Duration.ofSeconds(2);
@@ -27,17 +26,8 @@ public final class DiskCache implements AutoCloseable {
   private static final int READERS = 32;
   private static final int WRITERS = 4;
   private static final long MOST_QUEUED_BYTES = 64 << 20;
+  private static final long REFUSING_NANOS = Duration.ofSeconds(30).toNanos();
   private static final long HUNG_NANOS = Duration.ofSeconds(10).toNanos();
-
-  /** After a wait in vain, the disk is left alone for so many times as long. */
-  private static final int PAUSE_FACTOR = 20;
-
-  private static final long LONGEST_PAUSE_NANOS = Duration.ofSeconds(30).toNanos();
-
-  /** A miss counts as such a wait if it takes this long, and follows a few others. */
-  private static final long SLOW_MISS_NANOS = Duration.ofMillis(5).toNanos();
-
-  private static final int FEW_MISSES = 4;
 
   /** What became of a read. */
   public enum Outcome {
@@ -59,10 +49,7 @@ public final class DiskCache implements AutoCloseable {
   private final DiskTroubles troubles;
   private final Workers readers;
   private final Workers writers;
-  private final AtomicInteger overdue = new AtomicInteger();
-  private final AtomicInteger missesInARow = new AtomicInteger();
-  private volatile long readsPausedUntil;
-  private volatile long guessesPausedUntil;
+  private final DiskPace pace;
   private volatile long refusingUntil;
 
   /** The oldest first. Reads find them here. */
@@ -81,30 +68,30 @@ public final class DiskCache implements AutoCloseable {
     this.troubles = new DiskTroubles(environment, store.directory());
     this.readers = new Workers(environment, "disk-read", READERS);
     this.writers = new Workers(environment, "disk-write", WRITERS);
-    this.readsPausedUntil = environment.nanos();
-    this.guessesPausedUntil = readsPausedUntil;
-    this.refusingUntil = readsPausedUntil;
+    this.pace = new DiskPace(environment, troubles);
+    this.refusingUntil = environment.nanos();
   }
 
   /**
    * Nothing writes to the address after this call.
    *
    * @param expected whether the piece was there before
+   * @param originNanos how long a load from its origin takes; 0: that is not known yet
    */
-  public Outcome read(PieceKey key, Part part, long address, boolean expected)
+  public Outcome read(PieceKey key, Part part, long address, boolean expected, long originNanos)
       throws InterruptedException {
     if (readQueued(key, part, address)) {
       return Outcome.QUEUED;
     }
     long start = environment.nanos();
-    if (!isAnswering() || (!expected && start - guessesPausedUntil < 0)) {
+    if (!pace.isWorthAsking(expected, originNanos)) {
       return Outcome.UNKNOWN;
     }
     PieceBuffer buffer = new PieceBuffer(part.pieceBytes, part.offset, part.length);
     CompletableFuture<Outcome> reading = begin(key, buffer);
     try {
       if (!environment.await(reading, PATIENCE)) {
-        onOverdue(reading, start);
+        pace.onOverdue(reading, start);
         return Outcome.UNKNOWN;
       }
       Outcome outcome = reading.getNow(Outcome.UNKNOWN);
@@ -129,10 +116,6 @@ public final class DiskCache implements AutoCloseable {
     return queued.containsKey(key);
   }
 
-  private boolean isAnswering() {
-    return overdue.get() == 0 && environment.nanos() - readsPausedUntil >= 0;
-  }
-
   private CompletableFuture<Outcome> begin(PieceKey key, PieceBuffer buffer) {
     try {
       return CompletableFuture.supplyAsync(() -> readNow(key, buffer), readers);
@@ -142,42 +125,21 @@ public final class DiskCache implements AutoCloseable {
   }
 
   private Outcome readNow(PieceKey key, PieceBuffer buffer) {
-    long start = environment.nanos();
-    Outcome outcome = Outcome.UNKNOWN;
+    DiskPace.Read read = pace.begin(buffer.bytes());
+    Found found = null;
     try {
-      Found found = store.read(key, buffer);
-      if (found == Found.PIECE) {
-        missesInARow.set(0);
-        return Outcome.READ;
-      } else if (found == Found.DAMAGE) {
-        troubles.on(Kind.DAMAGED, "");
-      } else {
-        outcome = Outcome.ABSENT;
-      }
+      found = store.read(key, buffer);
     } catch (IOException e) {
       onFailure(e);
+    } finally {
+      pace.end(read, found == Found.PIECE);
     }
-    if (missesInARow.updateAndGet(misses -> Math.min(FEW_MISSES, misses + 1)) == FEW_MISSES
-        && environment.nanos() - start > SLOW_MISS_NANOS) {
-      guessesPausedUntil = endOfPause(start);
+    if (found == Found.DAMAGE) {
+      troubles.on(Kind.DAMAGED, "");
     }
-    return outcome;
-  }
-
-  private void onOverdue(CompletableFuture<?> reading, long start) {
-    troubles.on(Kind.SLOW, "");
-    overdue.incrementAndGet();
-    var unused =
-        reading.whenComplete(
-            (done, failure) -> {
-              readsPausedUntil = endOfPause(start);
-              overdue.decrementAndGet();
-            });
-  }
-
-  private long endOfPause(long waitedSince) {
-    long now = environment.nanos();
-    return now + Math.min(LONGEST_PAUSE_NANOS, PAUSE_FACTOR * (now - waitedSince));
+    return found == Found.PIECE
+        ? Outcome.READ
+        : found == Found.NOTHING ? Outcome.ABSENT : Outcome.UNKNOWN;
   }
 
   private void onFailure(IOException e) {
@@ -190,11 +152,17 @@ public final class DiskCache implements AutoCloseable {
     troubles.on(Kind.CLEANED, "");
   }
 
+  /** Whether it is so much slower than such an origin that its pieces are loaded from there. */
+  public boolean lagsBehind(long originNanos) {
+    return pace.lagsBehind(originNanos);
+  }
+
   /** Whether a further piece would probably be kept, and could be read again. */
-  public synchronized boolean isTaking() {
+  public synchronized boolean isTaking(long originNanos) {
     return queuedBytes < MOST_QUEUED_BYTES / 2
         && environment.nanos() - refusingUntil >= 0
-        && isAnswering();
+        && pace.isAnswering()
+        && (originNanos == 0 || !pace.lagsBehind(originNanos));
   }
 
   /**
@@ -250,14 +218,14 @@ public final class DiskCache implements AutoCloseable {
     } catch (IOException e) {
       onFailure(e);
     }
-    refusingUntil = environment.nanos() + (stored ? 0 : LONGEST_PAUSE_NANOS);
+    refusingUntil = environment.nanos() + (stored ? 0 : REFUSING_NANOS);
     return stored;
   }
 
   /** For {@code status}; empty: there is none. */
   public synchronized String trouble() {
     long now = environment.nanos();
-    if (overdue.get() > 0
+    if (pace.hasOverdue()
         || queued.values().stream().limit(1).anyMatch(one -> now - one.sinceNanos > HUNG_NANOS)) {
       troubles.on(Kind.SLOW, "");
     }
