@@ -127,7 +127,9 @@ final class PieceAdmission {
     boolean whole = copy != null && copy.isWhole();
     boolean batches = hasBatches(file);
     boolean peek = !whole && isPeek(file, length);
-    long run = whole && !batches ? 0 : history.onRead(file.inode(), offset, length, now());
+    boolean follows =
+        !whole || batches || (file.size() > PIECE_BYTES && history.knows(file.inode()));
+    long run = follows ? history.onRead(file.inode(), offset, length, now()) : 0;
     if (batches && offset + length == file.size()) {
       // Reads that overtake each other can split a run.
       long longest = history.longestRunSince(file.inode(), now() - READING_NANOS);
@@ -140,7 +142,18 @@ final class PieceAdmission {
       admitRange(file, offset, length, run);
       readAhead(file, offset + length, run, false);
     }
+    expectReader(file, offset, run);
     return peek;
+  }
+
+  /** The piece of a run's last read and those of its window stay for that run. */
+  private void expectReader(Attributes file, long offset, long run) {
+    CachedCopy copy = run < PIECE_BYTES / 4 ? null : cached.find(file.inode());
+    if (copy != null) {
+      FetchQueue queue = context.queues().of(file);
+      long last = Math.min(file.size() - 1, offset + PIECE_BYTES + queue.mostBytesAhead());
+      cached.expect(copy, CachedCopy.pieceAt(offset), CachedCopy.pieceAt(last) + 1);
+    }
   }
 
   /** Some reads of the run may have been overtaken. */
@@ -181,6 +194,7 @@ final class PieceAdmission {
       if (!peek) {
         admitRange(file, offset, length, run);
         readAhead(file, offset + length, run, context.peers().isSpread(file));
+        expectReader(file, offset, run);
       }
     }
   }

@@ -20,6 +20,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
@@ -127,6 +128,20 @@ class KeeperDiskTest {
       }
       cluster.pass(Duration.ofMillis(200));
       return (double) (listed().loadedBytes() - before) / bytes();
+    }
+
+    /** Reads a file in order, with a pause after each read. */
+    void stream(String name, int pauseMillis) {
+      NodeHost host = cluster.nodes.get(random.nextInt(2));
+      byte[] bytes = Objects.requireNonNull(files.get(name));
+      try (OpenFile file = cache.open(host, name)) {
+        for (int at = 0; at < bytes.length; at += MIB / 4) {
+          CacheHosts.assertSame(
+              CacheHosts.read(host, file, at, MIB / 4),
+              Arrays.copyOfRange(bytes, at, at + MIB / 4));
+          cluster.pass(Duration.ofMillis(random.nextInt(pauseMillis + 1)));
+        }
+      }
     }
 
     Duration timeOfEpoch() {
@@ -262,6 +277,57 @@ class KeeperDiskTest {
     // Each of the two disks is asked four times, and then for a twentieth of the time.
     Duration most = quick.plusMillis(2 * 4 * 100).multipliedBy(10).dividedBy(9);
     assertThat(slow.timeOfEpoch()).isLessThan(most);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 2048", "true, 2048", "true, 64"})
+  void aDiskThatIsSlowerThanTheOriginIsLeftAloneUntilItRecovers(boolean laterJob, long memoryKib)
+      throws IOException {
+    write(100, SAMPLE);
+    Job first = new Job(memoryKib << 10);
+    Duration fromOrigin = first.timeOfEpoch();
+    Job job = laterJob ? new Job(memoryKib << 10) : first;
+    job.eachDisk(disk -> disk.delay = Duration.ofMillis(100));
+
+    // Each of the two disks is asked four times, and then for a twentieth of the time.
+    Duration most = fromOrigin.plusMillis(2 * 4 * 100).multipliedBy(10).dividedBy(9);
+    assertThat(job.timeOfEpoch()).isLessThan(most);
+    assertThat(job.trouble()).containsOnlyOnce("is too slow");
+
+    job.eachDisk(disk -> disk.delay = Duration.ofMillis(1));
+    job.cluster.pass(Duration.ofSeconds(30));
+    assertThat(job.epoch()).isZero();
+  }
+
+  @Test
+  void aSlowDiskIsUsedIfTheOriginIsSlowerStill() throws IOException {
+    bucket = true;
+    write(40, SAMPLE);
+    assertThat(new Job(MIB).epoch()).isEqualTo(1);
+    Job job = new Job(MIB);
+    job.cluster.bucket.delay = Duration.ofMillis(200);
+    job.eachDisk(disk -> disk.delay = Duration.ofMillis(100));
+
+    assertThat(job.epoch()).as("each host tries the origin once").isEqualTo(2.0 / 40);
+    assertThat(job.epoch()).isZero();
+    assertThat(job.trouble()).isEmpty();
+  }
+
+  /** All shards are read at once. The disks have room for a third of them. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 400})
+  void shardsThatExceedTheDisksLoadOnlyTheRest(int pauseMillis) throws IOException {
+    diskBytes = 25 * MIB;
+    write(9, 16 * MIB);
+    Job job = new Job(16 * MIB);
+    for (double most : new double[] {1.15, 2.0 / 3}) {
+      long before = job.listed().loadedBytes();
+      files.keySet().stream()
+          .map(name -> job.cluster.runInBackground(() -> job.stream(name, pauseMillis)))
+          .toList()
+          .forEach(job.cluster::join);
+      assertThat((double) (job.listed().loadedBytes() - before) / bytes()).isLessThan(most);
+    }
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.regionfs.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.Syscalls;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Connection;
@@ -27,7 +28,6 @@ public final class FakeFabric implements Fabric {
   private static final long REMOTE = 1L << 60;
 
   private static final long PAGE = 4096;
-  private static final long SYS_MREMAP = 25;
   private static final long MREMAP_MAYMOVE = 1;
 
   private final Map<Integer, Registered> registered = new ConcurrentHashMap<>();
@@ -129,7 +129,7 @@ public final class FakeFabric implements Fabric {
   /** The page of an address, which stays mapped where it is: see mremap(2) for an old size of 0. */
   private static long mappedAgain(long address) {
     long mapping =
-        LibC.INSTANCE.syscall(SYS_MREMAP, address & -PAGE, 0, PAGE, MREMAP_MAYMOVE, 0, 0);
+        LibC.INSTANCE.syscall(Syscalls.MREMAP, address & -PAGE, 0, PAGE, MREMAP_MAYMOVE, 0, 0);
     assertThat(mapping).isPositive();
     return mapping;
   }

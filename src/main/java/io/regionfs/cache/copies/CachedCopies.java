@@ -208,6 +208,22 @@ public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Own
     }
   }
 
+  /**
+   * A sequential reader goes on to these pieces. Those of other readers do not displace them before
+   * it has read them, or each would be fetched several times.
+   */
+  public void expect(CachedCopy copy, int first, int end) {
+    synchronized (table) {
+      long until = environment.nanos() + CachedPiece.EXPECTED_NANOS;
+      for (int index = first; index < end; index++) {
+        CachedPiece piece = copy.piece(index);
+        if (piece != null) {
+          piece.expectedUntilNanos = until;
+        }
+      }
+    }
+  }
+
   /** A host keeps the pieces of a cache for its peers too, but others only for itself. */
   public void onReadByPeer(CachedCopy copy, int index, int length) {
     if (copy.cache() != null) {

@@ -2,6 +2,7 @@ package io.regionfs.cache.copies;
 
 import io.regionfs.model.Attributes;
 import io.regionfs.store.SpareRegion;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * <p>It takes room until it is evicted. Only a present piece is read, here or by a peer.
  */
 final class CachedPiece implements SpareRegion.Piece {
+  /** How long a piece waits for the next read of its sequential reader. */
+  static final long EXPECTED_NANOS = Duration.ofSeconds(5).toNanos();
+
   enum State {
     ADMITTED,
     UNDER_WAY,

@@ -1,5 +1,6 @@
 package io.regionfs.cache.copies;
 
+import static io.regionfs.cache.copies.CachedPiece.EXPECTED_NANOS;
 import static io.regionfs.cache.copies.CachedPiece.bytesOf;
 
 import io.regionfs.cache.copies.PieceClaim.Reason;
@@ -9,7 +10,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.store.SpareRegions;
 import io.regionfs.store.files.Pages;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -19,9 +19,6 @@ import org.jspecify.annotations.Nullable;
  * monitor of the {@link CopyTable}.
  */
 final class Displacement {
-  /** How long a piece that was read ahead waits for its reader. */
-  private static final long EXPECTED_NANOS = Duration.ofSeconds(2).toNanos();
-
   private final SpareRegions spare;
   private final CopyTable table;
   private final CopyBudget budget;
