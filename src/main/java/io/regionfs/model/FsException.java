@@ -1,5 +1,7 @@
 package io.regionfs.model;
 
+import java.util.function.Function;
+
 /**
  * The only exception for failures above {@code data} and {@code meta}: an error number and what
  * happened.
@@ -26,6 +28,11 @@ public class FsException extends RuntimeException {
     super(null, cause);
     this.errno = errno;
     this.detail = detail;
+  }
+
+  /** Turns the interrupt of a wait into EINTR. */
+  public static Function<InterruptedException, RuntimeException> interruptedWhile(String what) {
+    return e -> new FsException(Errno.EINTR, "interrupted while " + what, e);
   }
 
   public Errno errno() {

@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReadWriteLock;
+import java.util.function.Function;
 import java.util.random.RandomGenerator;
 
 /**
@@ -69,6 +70,15 @@ public interface Environment {
 
   default void sleep(Duration time) throws InterruptedException {
     boolean unused = await(new CompletableFuture<>(), time);
+  }
+
+  /** As {@link #sleep(Duration)}, but an interrupt is cleared and thrown as this failure. */
+  default void sleep(Duration time, Function<InterruptedException, RuntimeException> failure) {
+    try {
+      sleep(time);
+    } catch (InterruptedException e) {
+      throw failure.apply(e);
+    }
   }
 
   /** Gives the future this value after this time, unless it is complete by then. Returns it. */
