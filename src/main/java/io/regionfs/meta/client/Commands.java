@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * by many threads.
  */
 final class Commands {
-  private static final long REJOIN_PAUSE_MILLIS = 100;
+  private static final Duration REJOIN_PAUSE = Duration.ofMillis(100);
 
   private static final int MOST_QUOTA_ATTEMPTS = 100;
 
@@ -234,9 +234,8 @@ final class Commands {
    * Sends a command that only a member of the cluster may send. ENOTCONN if this client speaks for
    * no node.
    *
-   * <p>The service refuses a node whose lease has run out with ESTALE. {@link Membership} notices
-   * this at the next renewal and joins again. Until then, this method repeats the command. While
-   * the lease holds, ESTALE has another reason: the file has ended with its process.
+   * <p>{@link Membership} notices an ended lease at the next renewal, and joins again. Until then,
+   * this method repeats the command.
    */
   Reply sendAsMember(NodeOperation operation, @Nullable InodeId touched) {
     while (true) {
@@ -247,15 +246,16 @@ final class Commands {
       try {
         return send(operation.of(self), touched);
       } catch (FsException e) {
-        if (e.errno() != Errno.ESTALE || closed || memberUntil - environment.nanos() > 0) {
+        if (closed || !isLeaseEnded(e, memberUntil)) {
           throw e;
         }
       }
-      try {
-        environment.sleep(Duration.ofMillis(REJOIN_PAUSE_MILLIS));
-      } catch (InterruptedException e) {
-        throw new FsException(Errno.EINTR, "interrupted while joining the cluster again", e);
-      }
+      environment.sleep(REJOIN_PAUSE, FsException.interruptedWhile("joining the cluster again"));
     }
+  }
+
+  /** While the lease holds, the service's ESTALE means that the file has ended with its process. */
+  private boolean isLeaseEnded(FsException refusal, long memberUntil) {
+    return refusal.errno() == Errno.ESTALE && environment.nanos() - memberUntil >= 0;
   }
 }

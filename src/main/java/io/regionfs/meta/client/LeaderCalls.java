@@ -20,6 +20,7 @@ import io.regionfs.proto.Sender;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcException.Outcome;
+import io.regionfs.threads.Backoff;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.List;
@@ -46,8 +47,7 @@ import org.slf4j.LoggerFactory;
  */
 final class LeaderCalls implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeaderCalls.class);
-  private static final int FIRST_PAUSE_MILLIS = 10;
-  private static final int LONGEST_PAUSE_MILLIS = 200;
+  private static final Backoff BACKOFF = Backoff.ofMillis(10, 200);
 
   private final Environment environment;
   private final MetadataClientOptions options;
@@ -170,33 +170,25 @@ final class LeaderCalls implements AutoCloseable {
   /** As {@link #command}, but returns a refusal instead of throwing. */
   Reply commandAnswer(Request.Builder request) {
     try {
-      Reply reply;
-      do {
-        reply = tryCommand(request);
-      } while (reply == null);
-      return reply;
+      while (true) {
+        Attempts attempts = new Attempts(environment.nanos());
+        ClientSession open = openSession(attempts.start);
+        Reply reply = send(open, request, attempts);
+        if (!reply.getNoSession()) {
+          return reply;
+        }
+        LOG.warn("The metadata service ended the session of this client; opening another");
+        session.compareAndSet(open, null);
+        if (attempts.maybeDone) {
+          throw new FsException(
+              Errno.EIO,
+              "the metadata service ended this client's session before it said whether it carried"
+                  + " out a command");
+        }
+      }
     } catch (InterruptedException e) {
       throw interrupted(e);
     }
-  }
-
-  /** Null if the command must be repeated in a new session. */
-  private @Nullable Reply tryCommand(Request.Builder request) throws InterruptedException {
-    Attempts attempts = new Attempts(environment.nanos());
-    ClientSession open = openSession(attempts.start);
-    Reply reply = send(open, request, attempts);
-    if (!reply.getNoSession()) {
-      return reply;
-    }
-    LOG.warn("The metadata service ended the session of this client; opening another");
-    session.compareAndSet(open, null);
-    if (attempts.maybeDone) {
-      throw new FsException(
-          Errno.EIO,
-          "the metadata service ended this client's session before it said whether it carried out"
-              + " a command");
-    }
-    return null;
   }
 
   private Reply send(ClientSession open, Request.Builder request, Attempts attempts)
@@ -314,7 +306,7 @@ final class LeaderCalls implements AutoCloseable {
     long end = environment.nanos() + within.toNanos();
     try {
       Request call = asked(request);
-      for (int failures = 0; !closed; failures++) {
+      for (int failures = 1; !closed; failures++) {
         Target asked = search.target();
         Duration left = Duration.ofNanos(Math.max(1, end - environment.nanos()));
         Reply reply = attempt(asked, call, left, new Attempts(environment.nanos()));
@@ -325,7 +317,7 @@ final class LeaderCalls implements AutoCloseable {
         if (environment.nanos() - end >= 0) {
           break;
         }
-        pause(failures);
+        BACKOFF.sleepWithJitter(environment, failures);
       }
       return null;
     } catch (InterruptedException e) {
@@ -357,8 +349,8 @@ final class LeaderCalls implements AutoCloseable {
       if (term > followed) { // a new leader is known: try it at once
         followed = term;
       } else {
-        pause(failures);
         failures++;
+        BACKOFF.sleepWithJitter(environment, failures);
       }
     }
   }
@@ -424,13 +416,6 @@ final class LeaderCalls implements AutoCloseable {
     if (reply == null || !search.heard(reply.getLeadership())) {
       search.pass(asked, reply != null);
     }
-  }
-
-  /** With jitter, so that the clients of many nodes do not call at the same moment. */
-  private void pause(int failures) throws InterruptedException {
-    int longest = FIRST_PAUSE_MILLIS << Math.min(failures, Integer.SIZE / 4);
-    int millis = Math.min(longest, LONGEST_PAUSE_MILLIS);
-    environment.sleep(Duration.ofMillis(environment.random().nextInt(millis / 2, millis + 1)));
   }
 
   private static FsException interrupted(InterruptedException e) {

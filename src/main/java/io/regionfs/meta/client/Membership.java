@@ -73,7 +73,7 @@ public final class Membership implements AutoCloseable {
   /** Several leases, because each new leader grants a fresh one. */
   private static final Duration ADMISSION_DEADLINE = Duration.ofMinutes(1);
 
-  private static final long ADMISSION_PAUSE_MILLIS = 100;
+  private static final Duration ADMISSION_PAUSE = Duration.ofMillis(100);
 
   /** Tells this process from others with the same key. Never 0. */
   private final long incarnation;
@@ -284,7 +284,7 @@ public final class Membership implements AutoCloseable {
       LOG.info("Waiting for the end of an earlier process of this node");
     }
     while (isToldToWait(answer) && environment.nanos() - refused < ADMISSION_DEADLINE.toNanos()) {
-      pause();
+      environment.sleep(ADMISSION_PAUSE, FsException.interruptedWhile("joining the cluster"));
       sent = environment.nanos();
       answer = askToJoin(node, Duration.ofNanos(sent - refused));
     }
@@ -347,14 +347,6 @@ public final class Membership implements AutoCloseable {
 
   private static boolean isToldToWait(Reply reply) {
     return reply.getErrno() == Errno.EBUSY.code();
-  }
-
-  private void pause() {
-    try {
-      environment.sleep(Duration.ofMillis(ADMISSION_PAUSE_MILLIS));
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted while joining the cluster", e);
-    }
   }
 
   private static long cacheLeaseNanos(JoinReply joined) {
