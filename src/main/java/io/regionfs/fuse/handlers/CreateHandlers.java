@@ -34,6 +34,10 @@ final class CreateHandlers {
   }
 
   /**
+   * Creates a file, or opens the one that has the name by now. The kernel has not checked the
+   * permissions of that file. So the answer is ESTALE, which makes the kernel look the name up
+   * again. If the kernel would not do that, this method does.
+   *
    * @param restartable whether the kernel would repeat the call after ESTALE
    */
   void create(Request in, Reply out, boolean restartable) {
@@ -44,14 +48,33 @@ final class CreateHandlers {
         files.sendCreated(in, out, in.name(Create.NAME), mark, createNew(in, flags));
         return;
       } catch (FsException e) {
-        if (restartable || e.errno() != Errno.ESTALE || attempt == CREATE_ATTEMPTS) {
+        if (!isNameTaken(e, flags) && !isFileLost(e)) {
           throw e;
         }
-        if (openExisting(in, out, e)) {
+        FsException stale =
+            isFileLost(e) ? e : new FsException(Errno.ESTALE, "made by another host meanwhile", e);
+        if (restartable || attempt == CREATE_ATTEMPTS) {
+          throw stale;
+        }
+        if (openExisting(in, out, stale)) {
           return;
         }
       }
     }
+  }
+
+  /**
+   * Another host has made the name since the kernel's lookup. That is an error only with O_EXCL.
+   */
+  private static boolean isNameTaken(FsException failure, int flags) {
+    return failure.errno() == Errno.EEXIST && (flags & LibC.O_EXCL) == 0;
+  }
+
+  /**
+   * The file has ended with its process, or was lost with this node's lease. Its name may exist.
+   */
+  private static boolean isFileLost(FsException failure) {
+    return failure.errno() == Errno.ESTALE;
   }
 
   /**
@@ -62,7 +85,6 @@ final class CreateHandlers {
    * @return false if the name is gone again
    */
   private boolean openExisting(Request in, Reply out, FsException refusal) {
-
     int flags = in.int32(Create.FLAGS);
     Attributes found;
     OpenFile file;
@@ -90,13 +112,8 @@ final class CreateHandlers {
   }
 
   /**
-   * Creates a file. Another host may have made the name since the kernel looked it up. Without
-   * O_EXCL this is not an error, but the kernel has not checked the permissions of the file that is
-   * there now. So the answer is ESTALE, which makes the kernel look up the name again.
-   *
-   * <p>With O_EXCL, the kernel must not do that: it would find the name that this request has made,
-   * and tell the program that somebody else has made it. So ESTALE, which only comes after the name
-   * was made, becomes EIO.
+   * With O_EXCL, a lost file is EIO. After ESTALE the kernel would find the name that this request
+   * has made, and tell the program that somebody else has made it.
    */
   private FileSystem.Created createNew(Request in, int flags) {
     try {
@@ -104,10 +121,7 @@ final class CreateHandlers {
       return fileSystem.create(
           in.node(), in.name(Create.NAME), mode, flags, in.caller(Create.UMASK));
     } catch (FsException e) {
-      if (e.errno() == Errno.EEXIST && (flags & LibC.O_EXCL) == 0) {
-        throw new FsException(Errno.ESTALE, "made by another host meanwhile", e);
-      }
-      if (e.errno() == Errno.ESTALE && (flags & LibC.O_EXCL) != 0) {
+      if (isFileLost(e) && (flags & LibC.O_EXCL) != 0) {
         LOG.warn("A file was made and cannot be opened: EIO", e);
         throw new FsException(Errno.EIO, "made, but cannot be opened", e);
       }

@@ -43,6 +43,7 @@ class DispatcherTest {
   private static final int ENOENT = -2;
   private static final int EIO = -5;
   private static final int EBADF = -9;
+  private static final int EEXIST = -17;
   private static final int EINVAL = -22;
   private static final int ERANGE = -34;
   private static final int ENOSYS = -38;
@@ -148,6 +149,13 @@ class DispatcherTest {
     fileSystem.lostWhenMade = true;
     assertThat(error(of(35, 1).int32(0302, 0100644, 0, 0).string("exclusive"))).isEqualTo(EIO);
     assertThat(error(of(35, 1).int32(0102, 0100644, 0, 0).string("shared"))).isEqualTo(ESTALE);
+  }
+
+  @Test
+  void aTakenNameIsLookedUpAgainUnlessTheCreateIsExclusive() {
+    newFile("taken");
+    assertThat(error(of(35, 1).int32(0302, 0100644, 0, 0).string("taken"))).isEqualTo(EEXIST);
+    assertThat(error(of(35, 1).int32(0102, 0100644, 0, 0).string("taken"))).isEqualTo(ESTALE);
   }
 
   @Test
