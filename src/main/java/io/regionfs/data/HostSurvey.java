@@ -161,7 +161,7 @@ public final class HostSurvey {
         warned = true;
         LOG.warn("Still waiting for {}: no other host has room", silent);
       }
-      pause();
+      environment.sleep(PAUSE, FsException.interruptedWhile("a host with room is awaited"));
       answers = askAll(allowed, true);
     }
     return answers.best(count, fits);
@@ -244,14 +244,6 @@ public final class HostSurvey {
   private boolean isAvoided(ClusterNode host) {
     Long until = avoidedUntil.get(host.id());
     return until != null && environment.nanos() - until < 0;
-  }
-
-  private void pause() {
-    try {
-      environment.sleep(PAUSE);
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted while a host with room is awaited", e);
-    }
   }
 
   private static void checkInterrupt() {

@@ -145,11 +145,9 @@ final class RefusedJournal {
         }
         LOG.warn("The last files of this host cannot get their names yet: {}", e.detail());
       }
-      try {
-        service.environment().sleep(PAUSE);
-      } catch (InterruptedException e) {
-        throw new FsException(Errno.EINTR, "interrupted while files wait for their names", e);
-      }
+      service
+          .environment()
+          .sleep(PAUSE, FsException.interruptedWhile("files wait for their names"));
     }
   }
 

@@ -9,6 +9,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
+import io.regionfs.threads.Backoff;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Connection;
@@ -41,8 +42,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class Homes implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Homes.class);
-  private static final long FIRST_PAUSE_MILLIS = 10;
-  private static final long LONGEST_PAUSE_MILLIS = 500;
+  private static final Backoff BACKOFF = Backoff.ofMillis(10, 500);
   private static final int BUSY_PAUSE_MILLIS = 8;
   private static final Duration WORTH_A_WARNING = Duration.ofSeconds(5);
 
@@ -197,7 +197,7 @@ public final class Homes implements AutoCloseable {
         if (tryConnect(home)) {
           break;
         }
-        environment.sleep(Duration.ofMillis(LONGEST_PAUSE_MILLIS));
+        environment.sleep(BACKOFF.longest());
       } catch (InterruptedException e) {
         interrupted = true;
       }
@@ -255,7 +255,7 @@ public final class Homes implements AutoCloseable {
     private final NodeId home;
     private final @Nullable Duration limit;
     private final long since = environment.nanos();
-    private long pauseMillis;
+    private int retries;
     private boolean warned;
 
     Waiting(NodeId home, @Nullable Duration limit) {
@@ -279,15 +279,13 @@ public final class Homes implements AutoCloseable {
         LOG.warn("Still waiting for node {}: {}", home, failure.getMessage());
       }
       boolean busy = failure instanceof FsException;
-      try {
-        environment.sleep(
-            Duration.ofMillis(
-                busy ? environment.random().nextInt(BUSY_PAUSE_MILLIS) : pauseMillis));
-      } catch (InterruptedException e) {
-        throw new FsException(Errno.EINTR, "interrupted while node " + home + " is awaited", e);
-      }
       // The first failure is often only a withdrawn key: no pause before the first repetition.
-      pauseMillis = Math.min(Math.max(FIRST_PAUSE_MILLIS, 2 * pauseMillis), LONGEST_PAUSE_MILLIS);
+      Duration pause =
+          busy
+              ? Duration.ofMillis(environment.random().nextInt(BUSY_PAUSE_MILLIS))
+              : BACKOFF.pause(retries);
+      environment.sleep(pause, FsException.interruptedWhile("node " + home + " is awaited"));
+      retries++;
     }
   }
 

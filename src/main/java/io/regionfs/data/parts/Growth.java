@@ -238,12 +238,7 @@ final class Growth {
   }
 
   private void pause(Duration time) {
-    try {
-      environment.sleep(time);
-    } catch (InterruptedException e) {
-      throw new FsException(
-          Errno.EINTR, "interrupted while file " + inode + " waits for memory", e);
-    }
+    environment.sleep(time, FsException.interruptedWhile("file " + inode + " waits for memory"));
   }
 
   private Layout layoutNow() {

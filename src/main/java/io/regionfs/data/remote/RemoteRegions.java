@@ -344,18 +344,10 @@ public final class RemoteRegions implements Regions {
     TakeOverProgress progress = TakeOverProgress.getDefaultInstance();
     while (!progress.getFinished()) {
       progress = ask(to, call).getTakeOver();
-      pause(inode);
+      environment.sleep(MOVING_PAUSE, FsException.interruptedWhile("region " + inode + " moves"));
     }
     if (progress.getErrno() != 0) {
       throw new FsException(Errno.of(progress.getErrno()), progress.getDetail());
-    }
-  }
-
-  private void pause(InodeId inode) {
-    try {
-      environment.sleep(MOVING_PAUSE);
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted while region " + inode + " moves", e);
     }
   }
 

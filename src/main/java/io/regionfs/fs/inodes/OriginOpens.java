@@ -39,11 +39,7 @@ public record OriginOpens(Environment environment, Metadata metadata) {
       if (metadata.attributes(file).links() == 0) {
         throw new FsException(Errno.ENOENT, stale.detail(), stale);
       }
-      try {
-        environment.sleep(PAUSE);
-      } catch (InterruptedException e) {
-        throw OpenInode.interrupted(file, e);
-      }
+      environment.sleep(PAUSE, e -> OpenInode.interrupted(file, e));
     }
   }
 }

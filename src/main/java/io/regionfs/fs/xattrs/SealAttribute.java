@@ -8,9 +8,9 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Seal;
 import io.regionfs.model.UserInput;
+import io.regionfs.threads.Backoff;
 import io.regionfs.threads.Environment;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -27,6 +27,8 @@ public final class SealAttribute {
    * back. So a file may seem open for this long after a program has closed it.
    */
   private static final long CLOSING_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
+
+  private static final Backoff BACKOFF = Backoff.ofMillis(1, 32);
 
   private final Environment environment;
   private final Metadata metadata;
@@ -82,15 +84,11 @@ public final class SealAttribute {
   /** Waits for a close that may be on its way, and that would seal the file. */
   public void awaitLastClose(InodeId file) {
     long start = environment.nanos();
-    for (long pause = 1;
+    for (int looks = 1;
         metadata.attributes(file).seal() == Seal.PENDING
             && environment.nanos() - start < CLOSING_NANOS;
-        pause *= 2) {
-      try {
-        environment.sleep(Duration.ofMillis(Math.min(pause, 32)));
-      } catch (InterruptedException e) {
-        throw OpenInode.interrupted(file, e);
-      }
+        looks++) {
+      environment.sleep(BACKOFF.pause(looks), e -> OpenInode.interrupted(file, e));
     }
   }
 }

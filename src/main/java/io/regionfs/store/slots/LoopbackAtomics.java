@@ -5,6 +5,7 @@ import io.regionfs.data.MappedBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.Memory;
+import io.regionfs.threads.Backoff;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Connection;
@@ -46,8 +47,7 @@ public final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
 
   private static final Duration ATTEMPT = Duration.ofSeconds(2);
   private static final Duration PATIENCE = Duration.ofSeconds(10);
-  private static final long FIRST_PAUSE_MILLIS = 1;
-  private static final long LONGEST_PAUSE_MILLIS = 200;
+  private static final Backoff BACKOFF = Backoff.ofMillis(1, 200);
 
   /** The batch of one swap, and where the old value goes. */
   private record Place(Batch batch, long address, int key) {}
@@ -91,14 +91,14 @@ public final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
   @Override
   public void swap(Word word, long expected, long value) {
     long until = environment.nanos() + patienceNanos;
-    long pauseMillis = 0;
+    int failures = 0;
     // An interrupt during a swap would close the connection, which all swaps share.
     boolean interrupted = Thread.interrupted();
     try {
       do {
         try {
-          if (pauseMillis > 0) {
-            environment.sleep(Duration.ofMillis(pauseMillis));
+          if (failures > 0) {
+            environment.sleep(BACKOFF.pause(failures));
           }
           long unused = swapOnce(word, expected, value);
           return;
@@ -111,7 +111,7 @@ public final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
         } catch (InterruptedException e) {
           interrupted = true;
         }
-        pauseMillis = Math.min(Math.max(FIRST_PAUSE_MILLIS, 2 * pauseMillis), LONGEST_PAUSE_MILLIS);
+        failures++;
       } while (Memory.getLongVolatile(word.address()) == expected);
     } finally {
       if (interrupted) {
