@@ -275,11 +275,7 @@ final class MoveControl {
         throw new CommandException(
             host.name() + " does not reach the metadata service: run this again when it does");
       }
-      try {
-        environment.sleep(REPORT_POLL);
-      } catch (InterruptedException e) {
-        throw new CommandException("the mount is ending", e);
-      }
+      environment.sleep(REPORT_POLL, e -> new CommandException("the mount is ending", e));
     }
   }
 

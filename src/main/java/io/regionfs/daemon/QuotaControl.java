@@ -74,11 +74,7 @@ record QuotaControl(
     long start = environment.nanos();
     List<String> unaware = metadata.quotas().unaware();
     while (!unaware.isEmpty() && environment.nanos() - start < PATIENCE.toNanos()) {
-      try {
-        environment.sleep(PAUSE);
-      } catch (InterruptedException e) {
-        throw new CommandException("the mount is ending", e);
-      }
+      environment.sleep(PAUSE, e -> new CommandException("the mount is ending", e));
       unaware = metadata.quotas().unaware();
     }
     return unaware;

@@ -15,6 +15,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
+import io.regionfs.threads.Backoff;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
@@ -30,8 +31,7 @@ import org.slf4j.LoggerFactory;
 public final class ReplicaRegistration {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaRegistration.class);
   private static final Duration ATTEMPT = Duration.ofSeconds(5);
-  private static final long FIRST_PAUSE_MILLIS = 5;
-  private static final long LONGEST_PAUSE_MILLIS = 500;
+  private static final Backoff BACKOFF = Backoff.ofMillis(5, 500);
 
   private final ReplicaIdentity identity;
   private final List<RpcClient> replicas;
@@ -99,7 +99,7 @@ public final class ReplicaRegistration {
         refusal = reply.getDetail();
         LOG.info("Replica {} is no member yet, and asks again: {}", identity.id(), refusal);
       }
-      TimeUnit.MILLISECONDS.sleep(LONGEST_PAUSE_MILLIS);
+      TimeUnit.MILLISECONDS.sleep(BACKOFF.longest().toMillis());
     }
   }
 
@@ -136,8 +136,7 @@ public final class ReplicaRegistration {
       if (reply != null && (reply.getErrno() == 0 || isFinal(reply))) {
         return reply;
       }
-      long pause = FIRST_PAUSE_MILLIS << Math.min(attempt / replicas.size(), Integer.SIZE / 2);
-      TimeUnit.MILLISECONDS.sleep(Math.min(pause, LONGEST_PAUSE_MILLIS));
+      TimeUnit.MILLISECONDS.sleep(BACKOFF.pause(1 + attempt / replicas.size()).toMillis());
     }
   }
 

@@ -8,6 +8,7 @@ import io.regionfs.proto.Recall;
 import io.regionfs.proto.RecentOpen;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.threads.Backoff;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -45,8 +46,7 @@ import org.slf4j.LoggerFactory;
 final class Outbox {
   private static final Logger LOG = LoggerFactory.getLogger(Outbox.class);
   private static final Duration ATTEMPT = Duration.ofMillis(500);
-  private static final long FIRST_PAUSE_MILLIS = 10;
-  private static final long LONGEST_PAUSE_MILLIS = 200;
+  private static final Backoff BACKOFF = Backoff.ofMillis(10, 200);
 
   /** So many fit a message. */
   private static final int MOST_TIMES = 500;
@@ -76,7 +76,7 @@ final class Outbox {
 
   private final Set<Long> accessed = new LinkedHashSet<>();
   private boolean sentTimesLast;
-  private long pauseMillis = FIRST_PAUSE_MILLIS;
+  private int failures;
 
   /**
    * @param gone runs when nothing is due any more; nothing may be added then
@@ -194,11 +194,10 @@ final class Outbox {
       LOG.error("Could not call node {}", node, failure);
     }
     if (Boolean.TRUE.equals(answered)) {
-      pauseMillis = FIRST_PAUSE_MILLIS;
+      failures = 0;
       send();
     } else {
-      context.term.schedule(Duration.ofMillis(pauseMillis), this::send);
-      pauseMillis = Math.min(2 * pauseMillis, LONGEST_PAUSE_MILLIS);
+      context.term.schedule(BACKOFF.pause(++failures), this::send);
     }
   }
 }

@@ -4,6 +4,7 @@ import com.alipay.sofa.jraft.core.State;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.metaserver.log.ReplicaGroup.Verified;
 import io.regionfs.metaserver.state.Replica;
+import io.regionfs.threads.Backoff;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.time.Duration;
@@ -31,8 +32,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
   private static final Logger LOG = LoggerFactory.getLogger(EngineSupervisor.class);
   private static final long WATCH_MILLIS = 200;
   private static final long CHORE_MILLIS = 1000;
-  private static final Duration FIRST_PAUSE = Duration.ofMillis(500);
-  private static final Duration LONGEST_PAUSE = Duration.ofSeconds(10);
+  private static final Backoff BACKOFF = Backoff.ofMillis(500, 10_000);
   private static final Duration HANDOVER_PAUSE = Duration.ofSeconds(30);
   private static final int CLOSE_SECONDS = 30;
   private static final String NO_LEADER =
@@ -63,7 +63,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
   private boolean closed;
 
   @GuardedBy("this")
-  private Duration pause = FIRST_PAUSE;
+  private int reopenings;
 
   @GuardedBy("this")
   private long mayReopenAt = System.nanoTime();
@@ -301,9 +301,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
       engine = null;
       broke(String.valueOf(e.getMessage()));
     }
-    mayReopenAt = System.nanoTime() + pause.toNanos();
-    pause =
-        pause.multipliedBy(2).compareTo(LONGEST_PAUSE) < 0 ? pause.multipliedBy(2) : LONGEST_PAUSE;
+    mayReopenAt = System.nanoTime() + BACKOFF.pause(++reopenings).toNanos();
   }
 
   private void die() {
