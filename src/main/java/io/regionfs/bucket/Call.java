@@ -1,10 +1,11 @@
 package io.regionfs.bucket;
 
+import io.regionfs.threads.Backoff;
+import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -16,8 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Call<T> implements AutoCloseable {
   private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
-  private static final long FIRST_PAUSE_MILLIS = 50;
-  private static final long LONGEST_PAUSE_MILLIS = 2000;
+  private static final Backoff BACKOFF = Backoff.ofMillis(50, 2000);
 
   /** Beyond this, a body that stalls again and again earns no more patience. */
   private static final long LONG_STALL_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -38,7 +38,7 @@ final class Call<T> implements AutoCloseable {
     int silent;
     int doubtful;
     @Nullable Long sinceNanos;
-    long pauseMillis = FIRST_PAUSE_MILLIS;
+    int pauses;
   }
 
   Call(Requests requests, Requests.Request<T> request, Failures failures, Patience patience) {
@@ -117,8 +117,7 @@ final class Call<T> implements AutoCloseable {
     if (!repeats) {
       throw failure;
     }
-    Thread.sleep(ThreadLocalRandom.current().nextLong(streak.pauseMillis / 2, streak.pauseMillis));
-    streak.pauseMillis = Math.min(2 * streak.pauseMillis, LONGEST_PAUSE_MILLIS);
+    BACKOFF.sleepWithJitter(SystemEnvironment.ofProcess(), ++streak.pauses);
   }
 
   /** Returns whether the attempt has brought bytes that are kept. */

@@ -2,7 +2,9 @@ package io.regionfs.structures;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.threads.Backoff;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -24,8 +26,8 @@ final class WordLock {
   static final long ABANDONED_NANOS = TimeUnit.SECONDS.toNanos(15);
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(60);
-  private static final long FIRST_PAUSE_NANOS = TimeUnit.MICROSECONDS.toNanos(20);
-  private static final long LONGEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+  private static final Backoff BACKOFF =
+      new Backoff(Duration.ofNanos(20_000), Duration.ofMillis(2));
 
   private final Steps steps;
   private final LockClock clock;
@@ -56,9 +58,8 @@ final class WordLock {
     long seen = 0;
     long seenSince = start;
     long expected = 0;
-    long pause = FIRST_PAUSE_NANOS;
     token = clock.newToken();
-    while (!tryAcquire(expected, reads)) {
+    for (int failures = 1; !tryAcquire(expected, reads); failures++) {
       long now = clock.nanoTime();
       if (steps.old() != seen) {
         seen = steps.old();
@@ -68,8 +69,7 @@ final class WordLock {
       if (now - start > PATIENCE_NANOS) {
         throw new FsException(Errno.ETIMEDOUT, "others keep the lock at " + word);
       }
-      clock.pause(pause);
-      pause = Math.min(2 * pause, LONGEST_PAUSE_NANOS);
+      clock.pause(BACKOFF.pause(failures).toNanos());
     }
   }
 

@@ -8,13 +8,13 @@ import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
+import io.regionfs.threads.Backoff;
 import java.io.PrintWriter;
 import java.time.Duration;
 
 /** Has a host import the tree of a cache, shows how far it is, and reports the result. */
 record CacheRefresh(Importer importer, MountedPath top) {
-  private static final long FIRST_PAUSE_MILLIS = 10;
-  private static final long LONGEST_PAUSE_MILLIS = 250;
+  private static final Backoff BACKOFF = Backoff.ofMillis(10, 250);
   private static final Duration SILENCE = Duration.ofSeconds(10);
 
   /**
@@ -80,10 +80,8 @@ record CacheRefresh(Importer importer, MountedPath top) {
     CacheMessages.Import state = ask(directory, 0);
     long advancedAt = System.nanoTime();
     try (ProgressLine progress = new ProgressLine(err)) {
-      for (long pause = FIRST_PAUSE_MILLIS;
-          !state.finished();
-          pause = Math.min(2 * pause, LONGEST_PAUSE_MILLIS)) {
-        sleep(pause);
+      for (int polls = 1; !state.finished(); polls++) {
+        sleep(BACKOFF.pause(polls).toMillis());
         CacheMessages.Import now = ask(directory, state.host());
         if (!now.equals(state)) {
           advancedAt = System.nanoTime();

@@ -1,5 +1,6 @@
 package io.regionfs.fuse.transport;
 
+import io.regionfs.threads.Backoff;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
@@ -16,8 +17,7 @@ public final class RequestGate {
   /** Nothing is in progress, and nothing begins. */
   private static final int SHUT = 1 << 30;
 
-  private static final long FIRST_ATTEMPT_NANOS = Duration.ofMillis(25).toNanos();
-  private static final long LONGEST_ATTEMPT_NANOS = Duration.ofMillis(400).toNanos();
+  private static final Backoff ATTEMPTS = Backoff.ofMillis(25, 400);
   private static final long POLL_NANOS = 100_000;
 
   /** The bits above, and the number of requests, notices and calls in progress. */
@@ -81,9 +81,8 @@ public final class RequestGate {
    */
   public boolean shut(Duration patience) {
     long end = System.nanoTime() + patience.toNanos();
-    for (long nanos = FIRST_ATTEMPT_NANOS;
-        System.nanoTime() - end < 0;
-        nanos = Math.min(2 * nanos, LONGEST_ATTEMPT_NANOS)) {
+    for (int attempt = 1; System.nanoTime() - end < 0; attempt++) {
+      long nanos = ATTEMPTS.pause(attempt).toNanos();
       state.updateAndGet(now -> now | DRAINING);
       for (long start = System.nanoTime();
           System.nanoTime() - start < nanos;

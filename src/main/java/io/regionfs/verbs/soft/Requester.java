@@ -1,6 +1,7 @@
 package io.regionfs.verbs.soft;
 
 import io.regionfs.posix.Memory;
+import io.regionfs.threads.Backoff;
 import io.regionfs.verbs.soft.SoftSendQueue.Request;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
@@ -13,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Requester {
   private static final int FOR_EVER = 7;
+
+  private static final Backoff RNR_BACKOFF = Backoff.ofMillis(1, 32);
 
   private final SoftQueuePair pair;
   private final ReentrantLock transmit;
@@ -140,8 +143,7 @@ final class Requester {
         pair.fail(WcStatus.RNR_RETRY_EXC_ERR, true);
         return;
       }
-      long millis = 1L << Math.min(rnrAttempts, 5);
-      rnrAttempts++;
+      long millis = RNR_BACKOFF.pause(++rnrAttempts).toMillis();
       transmitter.hold();
       var unused = pair.device().timer().schedule(this::resume, millis, TimeUnit.MILLISECONDS);
     } finally {

@@ -3,6 +3,7 @@ package io.regionfs.fuse.cache.pages;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.model.FsException;
+import io.regionfs.threads.Backoff;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.threads.Workers;
@@ -13,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,10 +28,10 @@ import org.slf4j.LoggerFactory;
 final class UnleasedFiles implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(UnleasedFiles.class);
 
-  /** The pause between two looks at a file. It doubles while nothing happens to the file. */
-  private static final long SHORTEST_NANOS = Duration.ofMillis(50).toNanos();
+  private static final Duration TICK = Duration.ofMillis(50);
 
-  private static final long LONGEST_NANOS = Duration.ofSeconds(1).toNanos();
+  /** The pause between two looks at a file. It doubles while nothing happens to the file. */
+  private static final Backoff BACKOFF = Backoff.ofMillis(100, 1000);
 
   /** How often the lease is asked for. */
   private static final long ASKING_NANOS = Duration.ofMillis(250).toNanos();
@@ -58,13 +60,13 @@ final class UnleasedFiles implements AutoCloseable {
 
     volatile boolean hasPages;
     volatile boolean looking;
-    volatile long pauseNanos = SHORTEST_NANOS;
+    final AtomicInteger looks = new AtomicInteger();
     volatile long due = System.nanoTime();
     volatile long askedAt = due;
 
     void stir() {
       unsettled = true;
-      pauseNanos = SHORTEST_NANOS;
+      looks.set(0);
       due = System.nanoTime();
     }
   }
@@ -137,7 +139,7 @@ final class UnleasedFiles implements AutoCloseable {
 
   private void tickLater() {
     if (!watches.isEmpty() && !ticking.get() && ticking.compareAndSet(false, true)) {
-      threads.schedule(Duration.ofNanos(SHORTEST_NANOS), this::tick);
+      threads.schedule(TICK, this::tick);
     }
   }
 
@@ -168,8 +170,7 @@ final class UnleasedFiles implements AutoCloseable {
 
   private void look(CachedFile file, Watch watch) {
     try {
-      watch.pauseNanos = Math.min(LONGEST_NANOS, 2 * watch.pauseNanos);
-      watch.due = System.nanoTime() + watch.pauseNanos;
+      watch.due = System.nanoTime() + BACKOFF.pause(watch.looks.incrementAndGet()).toNanos();
       watch.unsettled = false;
       boolean leased = fileSystem.leasedNanos(file.inode) > 0;
       if (!leased) {
