@@ -44,6 +44,12 @@ final class RegionFile implements OpenFile {
   private final ExportedFiles.@Nullable Writer writer;
 
   /**
+   * The failed write-back that precedes this open or its last sync. Each close reports a later one.
+   * The kernel tells only the first close of the file, which may be that of a reader or a child.
+   */
+  private volatile @Nullable FsException knownFailure;
+
+  /**
    * {@link #close} also closes the hold.
    *
    * @param opener the thread that opened the file
@@ -63,6 +69,7 @@ final class RegionFile implements OpenFile {
     this.flags = flags;
     this.locks = locks;
     this.keepsPages = keepsPages;
+    this.knownFailure = flags.read() && flags.write() ? hold.inode().pages().lastFailure() : null;
     if (flags.read() && flags.write()) {
       hold.inode().room().onOpenedToReadAndWrite();
     }
@@ -221,8 +228,9 @@ final class RegionFile implements OpenFile {
             () -> hold.inode().pages().write(region, offset, source, position, length));
       }
     } catch (FsException e) {
-      hold.inode().pages().onStoresRefused();
-      throw explained(e);
+      FsException why = explained(e);
+      hold.inode().pages().onStoresRefused(why);
+      throw why;
     }
   }
 
@@ -321,8 +329,8 @@ final class RegionFile implements OpenFile {
     locks.endPosixLocks(lockOwner);
     if (flags.write()) {
       hold.inode().requireUsable();
-      FsException failed = hold.inode().pages().takeUnreported();
-      if (failed != null) {
+      FsException failed = hold.inode().pages().lastFailure();
+      if (flags.read() && failed != null && !failed.equals(knownFailure)) {
         throw failed;
       }
     }
@@ -330,7 +338,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void fsync(boolean dataOnly) {
-    var unused = hold.inode().pages().takeUnreported(); // the kernel has failed an earlier fsync
+    knownFailure = hold.inode().pages().lastFailure(); // the kernel has failed an earlier fsync
     locks.requireKept();
     Region region = regionIfWritten();
     if (region == null) {

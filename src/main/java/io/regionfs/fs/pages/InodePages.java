@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -117,7 +116,7 @@ public final class InodePages {
 
   private final AtomicBoolean writtenBack = new AtomicBoolean();
   private final AtomicLong locks = new AtomicLong();
-  private final AtomicReference<@Nullable FsException> unreported = new AtomicReference<>();
+  private volatile @Nullable FsException lastFailure;
   private volatile PageUpdate.@Nullable Seen lastUpdate;
   private volatile boolean deferred;
   private volatile boolean visited;
@@ -159,7 +158,7 @@ public final class InodePages {
         givenWithoutDigestsAt.set(-1);
       }
       twins.forget(0, Long.MAX_VALUE / PAGE, Long.MAX_VALUE, evictor);
-      unreported.set(null);
+      lastFailure = null;
     }
     evictor.watch(this, false);
   }
@@ -452,7 +451,8 @@ public final class InodePages {
   }
 
   /** A write-back has failed. Its pages differ from the file, although their twins do not. */
-  public void onStoresRefused() {
+  public void onStoresRefused(FsException why) {
+    lastFailure = why;
     refusedAt.accumulateAndGet(time.get(), Math::max);
   }
 
@@ -678,7 +678,7 @@ public final class InodePages {
 
   /**
    * Has the kernel write back the changed pages, and keep them if it can. Waits as {@link #drop}
-   * does. A failure is left for {@link #takeUnreported}.
+   * does. A failure is left for {@link #lastFailure}.
    */
   public void writeBack(PageDropper kernel) {
     writeBack(kernel, Range.ALL, () -> kernel.tryWriteBack(inode));
@@ -698,7 +698,8 @@ public final class InodePages {
       if (e.errno() == Errno.EINTR) {
         drop(kernel, range.from(), range.to()); // an unlock must not overtake the stores
       } else {
-        unreported.set(e);
+        FsException refusal = lastFailure; // the kernel has turned its EDQUOT into EIO
+        lastFailure = refusal == null ? e : new FsException(refusal.errno(), e.detail(), e);
       }
     } finally {
       if (!writable) {
@@ -707,9 +708,9 @@ public final class InodePages {
     }
   }
 
-  /** A failure of {@link #writeBack} that no close(2) has reported; null if there is none. */
-  public @Nullable FsException takeUnreported() {
-    return unreported.getAndSet(null);
+  /** Of a write-back, since programs can store. Each failure is another object. */
+  public @Nullable FsException lastFailure() {
+    return lastFailure;
   }
 
   /**

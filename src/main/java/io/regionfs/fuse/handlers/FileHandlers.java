@@ -411,8 +411,7 @@ final class FileHandlers implements AutoCloseable {
     checkEnd(offset, length);
     int flags = in.int32(Write.WRITE_FLAGS);
     if ((flags & Write.FROM_CACHE) != 0) {
-      writePages(in, opened, offset, length);
-      sendWritten(out, length);
+      writePages(in, out, opened, offset, length);
     } else {
       Runnable write = () -> write(in, out, opened, offset, length);
       whileChanging(
@@ -437,7 +436,7 @@ final class FileHandlers implements AutoCloseable {
   }
 
   /** Pages are written back to their own offset, even if the file was opened with O_APPEND. */
-  private static void writePages(Request in, Opened opened, long offset, int length) {
+  private static void writePages(Request in, Reply out, Opened opened, long offset, int length) {
     if (opened.cache != null) {
       opened.cache.onStores(offset + length);
     }
@@ -445,8 +444,14 @@ final class FileHandlers implements AutoCloseable {
       opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
     } catch (FsException e) {
       opened.onChanged(); // reads must not find the refused bytes in the pages
-      throw e;
+      if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EDQUOT) {
+        throw e; // the pages stay, because they may not be fetched again
+      }
+      out.error(e.errno());
+      opened.file.dropPages(offset, length); // nobody waits for this thread any more
+      return;
     }
+    sendWritten(out, length);
   }
 
   private static boolean wentThroughPages(Opened opened, int writeFlags) {
