@@ -85,7 +85,7 @@ public final class Node implements ServingProcess {
   private String remark = "";
   private String lostMemory = "";
   private String openPorts = "";
-  private String sharedMemory = "";
+  private String memoryNotes = "";
 
   /** Said at the start. The status has it among the missing features, which are no trouble. */
   private String oldKernel = "";
@@ -316,7 +316,7 @@ public final class Node implements ServingProcess {
             "memory directory",
             LentDirectory.prepare(options, cluster, state, running, selection.limits()));
     lostMemory = lostMemory(directory);
-    sharedMemory = directory.warningOfSharedMemory();
+    memoryNotes = joined(directory.note(), directory.warningOfSharedMemory());
     remark = joined(selection.warning(), directory.remark(), checkpoints.remark());
     checkpoints.memoryChanges(directory.options(), cluster);
     return directory;
@@ -560,7 +560,7 @@ public final class Node implements ServingProcess {
   @Override
   public String remark() {
     return joined(
-        lostMemory, remark, sharedMemory, oldKernel, openPorts, WebPage.warning(options.page()));
+        lostMemory, remark, memoryNotes, oldKernel, openPorts, WebPage.warning(options.page()));
   }
 
   @Override

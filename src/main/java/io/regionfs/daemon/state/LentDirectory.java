@@ -44,6 +44,7 @@ public final class LentDirectory implements AutoCloseable {
   private final boolean found;
   private final String refusal;
   private final String remark;
+  private final String note;
   private volatile boolean removable;
 
   private LentDirectory(
@@ -52,13 +53,15 @@ public final class LentDirectory implements AutoCloseable {
       String hugePages,
       boolean found,
       String refusal,
-      String remark) {
+      String remark,
+      String note) {
     this.base = base;
     this.options = options;
     this.hugePages = hugePages;
     this.found = found;
     this.refusal = refusal;
     this.remark = remark;
+    this.note = note;
   }
 
   /**
@@ -171,7 +174,8 @@ public final class LentDirectory implements AutoCloseable {
                 fit.remark(),
                 node.flags().readOnlyHost() ? "" : warningOfDisk(node.memoryDirectory()))
             .filter(text -> !text.isEmpty())
-            .collect(Collectors.joining("; ")));
+            .collect(Collectors.joining("; ")),
+        fit.note());
   }
 
   /** Empty unless files, which cannot give way, could leave programs no room in /dev/shm. */
@@ -220,6 +224,11 @@ public final class LentDirectory implements AutoCloseable {
   /** What is not as the user would want it, for display; empty: nothing. */
   public String remark() {
     return remark;
+  }
+
+  /** Why the default of the memory is small, for display; empty: it is not. */
+  public String note() {
+    return note;
   }
 
   /** Why the kernel must not use the files itself, for display; empty: it may. */

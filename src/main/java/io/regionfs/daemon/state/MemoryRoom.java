@@ -50,9 +50,14 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
   /**
    * How much the node will lend.
    *
-   * @param remark a message for the user about it; empty: none
+   * @param remark what is not as the user has asked; empty: nothing
+   * @param note explains a default, which is no trouble; empty: there is no need to
    */
-  record Budget(long bytes, String remark) {}
+  record Budget(long bytes, String remark, String note) {
+    Budget(long bytes, String remark) {
+      this(bytes, remark, "");
+    }
+  }
 
   /**
    * Finds the lowest of all limits.
@@ -147,14 +152,15 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
       if (half < LEAST) {
         throw new CommandException("there is no memory to lend: " + reason + ": " + cure);
       }
-      return ofGroup && room < freeBytes ? less(half, "") : new Budget(half, "");
+      return new Budget(half, "", ofGroup && room < freeBytes ? less(half, "") : "");
     }
     if (wantedBytes <= sureBytes) {
       return new Budget(wantedBytes, "");
     }
     String wanted = "--memory " + Sizes.format(wantedBytes);
     if (heldBytes > 0 || (wantedBytes <= bytes && sureBytes >= LEAST && ofGroup)) {
-      return less(Math.min(wantedBytes, Math.max(sureBytes, heldBytes)), " instead of " + wanted);
+      long lent = Math.min(wantedBytes, Math.max(sureBytes, heldBytes));
+      return new Budget(lent, less(lent, " instead of " + wanted));
     }
     if (wantedBytes <= bytes && !ofGroup) {
       return new Budget(wantedBytes, "lends what others may need: " + reason);
@@ -164,8 +170,7 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
     throw new CommandException(wanted + " does not fit: " + reason + ": " + fits + cure);
   }
 
-  private Budget less(long lent, String instead) {
-    return new Budget(
-        lent, "lends " + Sizes.format(lent) + instead + ", as " + reason + " (" + cure + ")");
+  private String less(long lent, String instead) {
+    return "lends " + Sizes.format(lent) + instead + ", as " + reason + " (" + cure + ")";
   }
 }

@@ -40,7 +40,8 @@ class MemoryRoomTest {
   @Test
   void theDefaultIsHalfOfWhatIsLeft() {
     assertThat(GROUP.budget(0, 900 * MIB, 0).bytes()).isEqualTo(100 * MIB);
-    assertThat(GROUP.budget(0, 900 * MIB, 0).remark()).contains("small");
+    assertThat(GROUP.budget(0, 900 * MIB, 0).note()).contains("small");
+    assertThat(GROUP.budget(0, 900 * MIB, 0).remark()).isEmpty();
     assertThat(GROUP.budget(0, 100 * MIB, 0)).isEqualTo(new MemoryRoom.Budget(50 * MIB, ""));
     assertThat(MACHINE.budget(0, 900 * MIB, 0)).isEqualTo(new MemoryRoom.Budget(150 * MIB, ""));
   }
