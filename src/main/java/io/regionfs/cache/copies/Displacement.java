@@ -82,9 +82,9 @@ final class Displacement {
       Attributes file, int index, CachedCopy.@Nullable OfCache cached) {
     long start = CachedCopy.startOf(index);
     int length = CachedCopy.lengthOf(file, index);
-    boolean dense = cached == null || cached.holes().isEmpty();
-    return Pages.up(
-        dense ? length : Math.max(1, cached.holes().dataIn(start, start + length).bytes()));
+    return cached == null || cached.holes().isEmpty()
+        ? Pages.up(length)
+        : Pages.up(Math.max(1, cached.holes().dataIn(start, start + length).bytes()));
   }
 
   private boolean makeRoom(
