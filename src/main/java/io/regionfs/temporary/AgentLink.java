@@ -218,9 +218,10 @@ final class AgentLink {
     }
   }
 
-  /** The last lines of stdout and stderr, and a cure. */
+  /** The last lines of stdout and stderr, and a cure if the agent has never answered. */
   private String whyEnded(String printed) throws IOException, InterruptedException {
-    String advice = process.waitFor(5, TimeUnit.SECONDS) ? cure.apply(process.exitValue()) : "";
+    boolean exited = process.waitFor(5, TimeUnit.SECONDS);
+    String advice = exited && messages.get() == 0 ? cure.apply(process.exitValue()) : "";
     byte[] tail = new byte[(int) Math.min(ERROR_BYTES, errors.length() - startErrorBytes)];
     errors.seek(errors.length() - tail.length);
     errors.readFully(tail);

@@ -56,6 +56,17 @@ class DiskCacheIT {
       Shell.Result mount = none.mount(none.directory.resolve("mnt"), "--disk-cache", "/dev/shm/x");
       assertThat(mount.exit()).isOne();
       assertThat(mount.err()).contains("is on a tmpfs", "a disk of this host");
+      Shell.Result run =
+          none.shell.run(
+              Shell.REGIONFS,
+              "run",
+              none.directory.resolve("job"),
+              "--hosts=localhost",
+              "--disk-cache=/dev/shm/x",
+              "--",
+              "true");
+      assertThat(run.exit()).isOne();
+      assertThat(run.err()).contains("is on a tmpfs", "a disk of this host");
     }
   }
 }

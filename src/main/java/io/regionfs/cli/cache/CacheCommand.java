@@ -193,7 +193,7 @@ public final class CacheCommand implements Runnable {
       description = {
         "Show all caches with their hits, misses and bytes.",
         "%nA miss is an open of a file that had to be loaded from the origin. Each host counts"
-            + " since it was mounted.%n"
+            + " since its node has started.%n"
       },
       footer = {"%nExample:", "  regionfs cache list --json /mnt/regions"})
   int list(@Mixin MountQuestion question) {

@@ -95,10 +95,12 @@ public final class JobCacheOptions {
             "--cache takes a directory in %s and an origin, such as inputs=/nfs/datasets/imagenet"
                 .formatted(mountPoint));
       }
-      if (Stream.concat(persisted.stream(), origins.keySet().stream())
-          .anyMatch(other -> other.startsWith(directory) || directory.startsWith(other))) {
-        throw new IllegalArgumentException(
-            "each --cache needs a directory of its own, beside those of --persist");
+      for (Path other : Stream.concat(persisted.stream(), origins.keySet().stream()).toList()) {
+        if (other.startsWith(directory) || directory.startsWith(other)) {
+          throw new IllegalArgumentException(
+              "--cache %s overlaps %s of %s: give it a directory of its own"
+                  .formatted(pair, other, origins.containsKey(other) ? "--cache" : "--persist"));
+        }
       }
       origins.put(directory, origin(parts[1], mountPoint));
     }

@@ -329,9 +329,13 @@ public final class MountCommand implements Callable<Integer> {
     if (recordsVersion != 0) {
       MountRecords.requireKnown(recordsVersion);
     }
-    return afterCrash || recordsVersion != 0
-        ? Node.succeed(node, launch, !afterCrash)
-        : Node.start(node, launch, awaitsService ? SLOW_SERVICE : ServiceProbe.PATIENCE);
+    if (afterCrash || recordsVersion != 0) {
+      return Node.succeed(node, launch, !afterCrash);
+    }
+    if (inBackground && node.disk() != null) { // an agent starts its node without the command
+      DiskCacheCheck.beforeMount(node.disk().directory(), warning -> {});
+    }
+    return Node.start(node, launch, awaitsService ? SLOW_SERVICE : ServiceProbe.PATIENCE);
   }
 
   private void say(String text) {
