@@ -201,7 +201,7 @@ final class KeeperDisk {
       if (!sampled) {
         state.sample = 0L;
       }
-      if (!cache.known.has(file.inode(), index) || !disk.lagsBehind(usual)) {
+      if (!disk.lagsBehind(usual)) {
         var unused =
             disk.write(key, address, length, cache.began)
                 .thenAccept(stored -> cache.known.set(file.inode(), index, length, stored));

@@ -212,9 +212,17 @@ final class Prefetches implements AutoCloseable {
         return file.size();
       }
       Holes holes = findHoles(file);
-      boolean fits = file.size() - holes.bytes() <= cached.roomBytes();
-      if (!holes.isEmpty() || (context.peers().isSpread(file) && !fits)) {
-        return loadPieces(file, holes, fits);
+      long knownBytes = file.size() - holes.bytes();
+      long dataBytes = holes.isEmpty() ? knownBytes : Math.min(knownBytes, file.allocatedBytes());
+      long spareBytes = cached.roomBytes() - dataBytes;
+      if (!holes.isEmpty() || (context.peers().isSpread(file) && spareBytes < 0)) {
+        // A piece under way also takes room for its unknown holes.
+        long streams =
+            spareBytes >= 0 && dataBytes < knownBytes
+                ? 1 + spareBytes / THREADS / CachedCopy.PIECE_BYTES
+                : Long.MAX_VALUE;
+        return loadPieces(
+            file, holes, spareBytes >= 0, (int) Math.min(streams, FetchQueue.ORIGIN_STREAMS));
       }
       boolean anyHost = file.hasOrigin(); // what counts is that it leaves the origin
       // A duplicate would push out files that only this host has.
@@ -272,7 +280,7 @@ final class Prefetches implements AutoCloseable {
      *
      * @param here whether this host is tried first
      */
-    private long loadPieces(Attributes file, Holes holes, boolean here) {
+    private long loadPieces(Attributes file, Holes holes, boolean here, int atOnce) {
       AtomicLong next = new AtomicLong();
       AtomicBoolean elsewhere = new AtomicBoolean(!here);
       try (Upstream upstream = new Upstream(context, file, 0, ticket)) {
@@ -289,7 +297,7 @@ final class Prefetches implements AutoCloseable {
                 }
               }
             };
-        List<Integer> streams = IntStream.range(0, FetchQueue.ORIGIN_STREAMS).boxed().toList();
+        List<Integer> streams = IntStream.range(0, atOnce).boxed().toList();
         context
             .pool()
             .await(file.inode(), FetchPool.forEach(streams, stream, context.pool().demanded()));

@@ -172,6 +172,17 @@ class OriginLoadsTest extends CacheHosts {
   }
 
   @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void aFileWhoseUnknownHolesExceedAHostIsPrefetchedThere(int hosts) throws IOException {
+    int size = scatter(96 * MIB, 2500).length;
+    TestCache cache = start(hosts, 14 * MIB);
+
+    assertThat(cluster.operator().prefetch(host(0), List.of(cache.inode(host(0), "f0")), 0))
+        .containsOnly(new ReplicaMessages.Outcome(true, size, ""));
+    assertThat(host(0).cached().status().bytes()).isEqualTo(2500L * PAGE);
+  }
+
+  @ParameterizedTest
   @ValueSource(ints = {MIB / 2, 3 * MIB / 2, 2 * PIECE})
   void aHostThatKnowsNoHolesReadsThemFromAnother(int size) throws IOException {
     byte[] bytes = scatter(size, 30);

@@ -18,7 +18,9 @@ final class DiskTroubles {
   enum Kind {
     FULL("is full", "raise --disk-cache-size, or free space on that disk"),
     SLOW("is too slow or hangs", "check the disk's load and health"),
-    CLEANED("has lost pieces", "keep cleaners away from it, and give jobs that share it more room"),
+    CLEANED(
+        "has lost pieces",
+        "keep cleaners away from it, and give the caches that share it more room"),
     DAMAGED("had damaged pieces", "check the disk, unless the host has lost power"),
     FAILED("fails", "check the directory and its disk");
 
