@@ -8,6 +8,13 @@ CASE = ("Data set", "Server's link")
 COSTS = {
     "s": "Whole job, s", "first_step_s": "To the first step", "first_epoch_s": "First epoch", "later_epoch_s": "A later epoch",
     "saving_s": "Stalls for saving", "end_s": "End", "sent_MiB": "From the server, MiB"}
+# With the page cache of each host, the direct way takes the inputs from the server three times in four epochs.
+MOST_DIRECT_TRANSFERS = 3.1
+
+
+def has_lost_pages(figures: Figures, case: str) -> bool:
+    """Whether the direct way was slowed by a machine that drops idle pages. That matters where the link is the limit."""
+    return case.endswith("_50") and figures[f"training_{case}_direct"].get("sent_ratio", 0) > MOST_DIRECT_TRANSFERS
 
 
 def speed_ups(figures: Figures) -> str:
@@ -21,7 +28,8 @@ def speed_ups(figures: Figures) -> str:
     for inputs in TRAINING_INPUTS:
         for link, rate in TRAINING_LINKS.items():
             case = f"training_{inputs}_{link}"
-            lines.append([inputs, rate, ratio(case), ratio(f"{case}_over_staged"), later(case), ratio(f"{case}_reads")])
+            mark = " †" if has_lost_pages(figures, f"{inputs}_{link}") else ""
+            lines.append([inputs, rate, ratio(case) + mark, ratio(f"{case}_over_staged"), later(case), ratio(f"{case}_reads")])
     return table([*CASE, "Speed vs. direct", "Speed vs. staged", "A later epoch's speed vs. direct", "Bytes read"], lines)
 
 
@@ -34,7 +42,8 @@ def costs(figures: Figures) -> str:
 def with_disks(figures: Figures) -> list[str]:
     if "training_disk_50" not in figures:
         return []
-    note = "With [a disk cache](disk-cache.md), a data set of five times the lent memory, and a link of 50 Mbit/s:"
+    mark = " †" if has_lost_pages(figures, "disk_50") else ""
+    note = f"With [a disk cache](disk-cache.md), a data set of five times the lent memory, and a link of 50 Mbit/s{mark}:"
     return [note, table(["Way", *COSTS.values()], [
         [way.replace("_", ", "), *(number(round(figures[f"training_disk_50_{way}"][cost], 1)) for cost in COSTS)]
         for way in TRAINING_DISK_WAYS])]
@@ -46,7 +55,8 @@ def section(figures: Figures) -> list[str]:
         "[in three ways](benchmarks.md#the-training-benchmark). The time runs from its submission to its end, when the last "
         "checkpoint is on the server. Each figure is from one run. Where RegionFS is slower than the direct way, "
         "[its start](#what-limits-the-speed) is the main cause. *Bytes read* compares what the server has sent to RegionFS with "
-        "the inputs and the checkpoint to resume from.")
+        "the inputs and the checkpoint to resume from. A † marks a case whose direct job "
+        "[has lost cached pages](benchmarks.md#the-training-benchmark), which favours RegionFS.")
     return ["## A training job", note, speed_ups(figures), *with_disks(figures)]
 
 
@@ -66,6 +76,8 @@ def picture(figures: Figures) -> str:
         return [chart.Duration(label, way["s"], way["first_step_s"]) for label, way in ways.items()]
 
     return chart.draw_durations({
-        title: {f"server's link: {rate}": jobs(f"{inputs}_{link}") for link, rate in TRAINING_LINKS.items()}
+        title: {
+            f"server's link: {rate}": jobs(f"{inputs}_{link}")
+            for link, rate in TRAINING_LINKS.items() if not has_lost_pages(figures, f"{inputs}_{link}")}
         for inputs, title in TRAINING_INPUTS.items()},
         "From submission to the last durable checkpoint, for four epochs on four hosts. The pale part ends with the first step.")

@@ -138,8 +138,11 @@ class PublishTest {
         .doesNotContain("| small_50 |");
     assertThat(read(TRAINING)).containsSubsequence("900 s", "1,200 s", "600 s");
     assertThat(read(TRAINING))
+        .as("the large data set's direct job has lost cached pages")
+        .containsOnlyOnce("50 Mbit/s");
+    assertThat(read(TRAINING))
         .as("an axis for each panel")
-        .containsSubsequence(">0 s<", ">1,500 s<", ">0 s<", ">1,000 s<");
+        .containsSubsequence(">0 s<", ">1,500 s<", ">0 s<", ">400 s<");
   }
 
   @Test
