@@ -19,6 +19,8 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.restart.LockRecords;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -43,11 +45,14 @@ final class RegionFile implements OpenFile {
   private final SmallFiles.Reader small;
   private final ExportedFiles.@Nullable Writer writer;
 
-  /**
-   * The failed write-back that precedes this open or its last sync. Each close reports a later one.
-   * The kernel tells only the first close of the file, which may be that of a reader or a child.
-   */
+  /** The failed write-back that precedes this open or its last sync. */
   private volatile @Nullable FsException knownFailure;
+
+  /**
+   * A later one is reported once to each process, by its lock owner. The kernel tells only the
+   * first close of the file, which may be that of a reader or a child.
+   */
+  private final Map<Long, FsException> reported = new ConcurrentHashMap<>();
 
   /**
    * {@link #close} also closes the hold.
@@ -69,7 +74,7 @@ final class RegionFile implements OpenFile {
     this.flags = flags;
     this.locks = locks;
     this.keepsPages = keepsPages;
-    this.knownFailure = flags.read() && flags.write() ? hold.inode().pages().lastFailure() : null;
+    this.knownFailure = flags.write() ? hold.inode().pages().lastFailure() : null;
     if (flags.read() && flags.write()) {
       hold.inode().room().onOpenedToReadAndWrite();
     }
@@ -330,7 +335,9 @@ final class RegionFile implements OpenFile {
     if (flags.write()) {
       hold.inode().requireUsable();
       FsException failed = hold.inode().pages().lastFailure();
-      if (flags.read() && failed != null && !failed.equals(knownFailure)) {
+      if (failed != null
+          && !failed.equals(knownFailure)
+          && !failed.equals(reported.put(lockOwner, failed))) {
         throw failed;
       }
     }

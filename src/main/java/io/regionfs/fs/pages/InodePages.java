@@ -452,7 +452,9 @@ public final class InodePages {
 
   /** A write-back has failed. Its pages differ from the file, although their twins do not. */
   public void onStoresRefused(FsException why) {
-    lastFailure = why;
+    if (why.errno() == Errno.ENOSPC || why.errno() == Errno.EDQUOT) {
+      lastFailure = why; // after the others, the file or its lock is lost, which later calls report
+    }
     refusedAt.accumulateAndGet(time.get(), Math::max);
   }
 

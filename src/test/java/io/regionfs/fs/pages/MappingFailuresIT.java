@@ -105,8 +105,9 @@ class MappingFailuresIT extends SharedCluster {
       while pages[:] != open(home, "rb").read():
           assert time.monotonic() < end, "the mapping keeps bytes that the file lacks"
           time.sleep(0.05)
-      pages.close()
+      other = os.dup(file)
       assert outcome(os.close, file) == "EDQUOT"
+      assert outcome(os.close, other) is None
       """;
 
   @ParameterizedTest
