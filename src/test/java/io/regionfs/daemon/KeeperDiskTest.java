@@ -300,6 +300,21 @@ class KeeperDiskTest {
   }
 
   @Test
+  void aDiskThatWasSlowAndHasLostItsPiecesIsFilledAgain() throws IOException {
+    write(40, SAMPLE);
+    Job job = new Job(MIB);
+    assertThat(job.epoch()).isEqualTo(1);
+    job.eachDisk(disk -> disk.delay = Duration.ofMillis(100));
+    assertThat(job.epoch()).isPositive();
+
+    job.eachDisk(SimulatedDisk::clean);
+    job.eachDisk(disk -> disk.delay = Duration.ofMillis(1));
+    job.cluster.pass(Duration.ofSeconds(30));
+    assertThat(job.epoch()).isPositive();
+    assertThat(job.epoch()).isZero();
+  }
+
+  @Test
   void aSlowDiskIsUsedIfTheOriginIsSlowerStill() throws IOException {
     bucket = true;
     write(40, SAMPLE);

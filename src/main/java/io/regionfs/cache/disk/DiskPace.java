@@ -69,15 +69,18 @@ final class DiskPace {
   /** The parameters are those of {@link DiskCache#read}. */
   synchronized boolean isWorthAsking(boolean expected, long originNanos) {
     long now = environment.nanos();
-    boolean lags = lagsBehind(originNanos) && now - slowPausedUntil < 0;
+    boolean lags = lagsBehind(originNanos);
     if (lags && originNanos > 0) {
       troubles.on(Kind.SLOW, "");
     }
     return isAnswering() && !lags && (expected || now - guessesPausedUntil >= 0);
   }
 
+  /** Only until the pause ends: a disk that gets no writes may have no piece to prove its speed. */
   synchronized boolean lagsBehind(long originNanos) {
-    return slowReadsInARow == FEW && lastReadNanos > 2 * originNanos;
+    return slowReadsInARow == FEW
+        && lastReadNanos > 2 * originNanos
+        && environment.nanos() - slowPausedUntil < 0;
   }
 
   synchronized boolean isAnswering() {
