@@ -21,7 +21,6 @@ import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.XattrQuery;
 import io.regionfs.rpc.RpcTransport;
-import io.regionfs.threads.Environment;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -41,7 +40,6 @@ final class CachedQueries {
   private final NodeCache cache;
   private final Function<Query.Builder, Reply> service;
   private final Predicate<InodeId> isDelegated;
-  private final ListingsAhead ahead;
   private final AtomicInteger singleLeases = new AtomicInteger();
 
   /** The directories that a thread lists because of missed lookups. Other threads go on without. */
@@ -52,12 +50,7 @@ final class CachedQueries {
    * @param isDelegated whether an inode is delegated to this node
    */
   CachedQueries(
-      Environment environment,
-      NodeCache cache,
-      Function<Query.Builder, Reply> service,
-      Predicate<InodeId> isDelegated) {
-    this.ahead =
-        new ListingsAhead(environment, this::isLeasedAndUnlisted, directory -> fetch(directory, 0));
+      NodeCache cache, Function<Query.Builder, Reply> service, Predicate<InodeId> isDelegated) {
     this.cache = cache;
     this.service = service;
     this.isDelegated = isDelegated;
@@ -312,20 +305,10 @@ final class CachedQueries {
   }
 
   DirectoryPage list(InodeId directory, long afterCookie) {
-    if (afterCookie == 0) {
-      ahead.opening(directory);
-    }
     DirectoryPage known = cache.find(directory, cached -> cached.page(afterCookie));
     DirectoryPage page = known != null ? known : fetch(directory, afterCookie);
     cache.filters().onSeen(directory);
-    ahead.listed(page);
     return page;
-  }
-
-  /** A directory with a lease is not delegated, so listing it takes nothing from another node. */
-  private boolean isLeasedAndUnlisted(InodeId directory) {
-    CachedInode cached = cache.find(directory, Function.identity());
-    return cached != null && cached.page(0) == null;
   }
 
   /**

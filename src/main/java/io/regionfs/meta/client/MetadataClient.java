@@ -106,8 +106,7 @@ public final class MetadataClient implements Metadata {
     this.environment = environment;
     this.cache = new NodeCache(environment);
     this.queries =
-        new CachedQueries(
-            environment, cache, this::answerUnderLease, inode -> delegated().holds(inode));
+        new CachedQueries(cache, this::answerUnderLease, inode -> delegated().holds(inode));
     this.holdings = new Holdings(cache, queries);
     this.evictions = new EvictionCalls(environment, this::callBehindJournal);
     this.known = new KnownNodes(environment, this::tryToListNodes, this::nodes);
