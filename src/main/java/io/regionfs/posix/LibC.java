@@ -71,7 +71,6 @@ public interface LibC {
   int MSG_PEEK = 2;
   int MSG_DONTWAIT = 0x40;
   int MSG_NOSIGNAL = 0x4000;
-  int MSG_MORE = 0x8000;
   int POLLIN = 1;
   int POLLOUT = 4;
   int EPOLLIN = 1;
@@ -100,10 +99,6 @@ public interface LibC {
   long read(int fd, long buffer, long bytes);
 
   long write(int fd, long buffer, long bytes);
-
-  int pipe2(long descriptors, int flags);
-
-  long vmsplice(int fd, long iovec, long count, int flags);
 
   long readv(int fd, long iovec, int count);
 
@@ -233,11 +228,6 @@ public interface LibC {
    */
   default long mmap(long address, long length, int protection, int flags, int fd, long offset) {
     return syscall(Syscalls.MMAP, address, length, protection, flags, fd, offset);
-  }
-
-  /** splice(2), in the same way. Neither end may be a file with a position of its own. */
-  default long splice(int from, int to, long bytes, int flags) {
-    return syscall(Syscalls.SPLICE, from, 0, to, 0, bytes, flags);
   }
 
   /** errno of this thread's last call. */

@@ -50,10 +50,8 @@ public interface Fabric extends AutoCloseable {
   }
 
   /**
-   * The same for memory whose pages are used for nothing else as long as somebody reads them, such
-   * as those of a file. If the last request of a batch is a READ, the device may read such memory a
-   * little later than that request was carried out. This is faster. The software device also
-   * expects pages of such memory to be missing, and fails the transfer then.
+   * The same for memory that is mapped from a file. The software device expects pages of such
+   * memory to be missing, and fails the transfer then.
    */
   @MustBeClosed
   default RegisteredMemory registerFile(long address, long length, Access access)

@@ -173,7 +173,6 @@ public abstract class FabricContract {
     }
   }
 
-  /** A device may send pages of a file without copying them. */
   @Test
   void aFileIsReadWhole() throws Exception {
     long bytes = 9L << 20;

@@ -4,7 +4,6 @@ import io.regionfs.auth.tls.Encryption;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,11 +15,6 @@ final class ByteStream {
 
   private final int socket;
   private final @Nullable TlsSession tls;
-
-  /** Used by the sending thread. */
-  private @Nullable PagePipe pages;
-
-  private boolean hasNoPipe;
 
   private ByteStream(int socket, @Nullable TlsSession tls) {
     this.socket = socket;
@@ -81,32 +75,13 @@ final class ByteStream {
    * Sends the pieces of a message, as sendmsg(2) does.
    *
    * @param message a struct msghdr. After EAGAIN, the next call must begin with the same pieces
-   * @param more whether {@link #sendPages} follows at once
    */
-  long send(long message, boolean more) {
+  long send(long message) {
     if (tls != null) {
       return tls.send(Memory.getLong(message + 16), Memory.getLong(message + 24));
     }
-    int flags = LibC.MSG_DONTWAIT | LibC.MSG_NOSIGNAL;
-    long bytes = C.sendmsg(socket, message, more ? flags | LibC.MSG_MORE : flags);
+    long bytes = C.sendmsg(socket, message, LibC.MSG_DONTWAIT | LibC.MSG_NOSIGNAL);
     return bytes < 0 ? -LibC.errno() : bytes;
-  }
-
-  /** Whether {@link #sendPages} can be used. */
-  boolean canSendPages() {
-    if (tls != null || hasNoPipe) {
-      return false;
-    }
-    if (pages == null) {
-      pages = PagePipe.open();
-      hasNoPipe = pages == null;
-    }
-    return !hasNoPipe;
-  }
-
-  /** As {@link PagePipe#send}. */
-  long sendPages(long address, long bytes, boolean more) {
-    return Objects.requireNonNull(pages).send(socket, address, bytes, more);
   }
 
   long receive(long buffer, int bytes) {
@@ -155,9 +130,6 @@ final class ByteStream {
   }
 
   private void free() {
-    if (pages != null) {
-      pages.close();
-    }
     if (tls != null) {
       tls.free();
     }

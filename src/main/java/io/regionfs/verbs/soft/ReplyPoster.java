@@ -79,24 +79,19 @@ final class ReplyPoster {
     }
   }
 
-  void answerRead(@Nullable SoftMemoryRegion region, long address, int bytes, boolean pages) {
-    answer(Wire.READ_DATA, 0, region, address, bytes, pages);
+  void answerRead(@Nullable SoftMemoryRegion region, long address, int bytes) {
+    answer(Wire.READ_DATA, 0, region, address, bytes);
   }
 
   void answerAtomic(long old) {
-    answer(Wire.ATOMIC_RESULT, old, null, 0, 0, false);
+    answer(Wire.ATOMIC_RESULT, old, null, 0, 0);
   }
 
   /**
    * Another thread may send the answer as soon as the lock is free, so it must be whole by then.
    */
   private void answer(
-      int type,
-      long value,
-      @Nullable SoftMemoryRegion region,
-      long address,
-      int bytes,
-      boolean pages) {
+      int type, long value, @Nullable SoftMemoryRegion region, long address, int bytes) {
     transmit.lock();
     try {
       if (!transmitter.responses.hasRoom()) {
@@ -108,7 +103,6 @@ final class ReplyPoster {
       response.region = region;
       response.address = address;
       response.bytes = bytes;
-      response.pages = pages;
     } finally {
       transmit.unlock();
     }

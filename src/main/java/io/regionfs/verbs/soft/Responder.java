@@ -11,9 +11,6 @@ import org.jspecify.annotations.Nullable;
  * access. Guarded by the link's receive lock.
  */
 final class Responder {
-  /** The largest read of the kernel. Smaller ones are copied while the peer copies, too. */
-  private static final int LEAST_PAGE_BYTES = 1 << 20;
-
   private final SoftQueuePair pair;
   private final ReplyPoster replies;
   private final Segments single = new Segments(1);
@@ -93,19 +90,14 @@ final class Responder {
     int bytes = Wire.length(header);
     SoftMemoryRegion region = null;
     long address = 0;
-    boolean pages = false;
     if (bytes > 0) {
       region = find(header, bytes, IbvMr.IBV_ACCESS_REMOTE_READ);
       if (region == null) {
         return null;
       }
       address = region.locate(Wire.address(header));
-      pages =
-          bytes >= LEAST_PAGE_BYTES
-              && Wire.operand(header) == Wire.LAST
-              && region.allows(SoftDevice.FILE_PAGES);
     }
-    replies.answerRead(region, address, bytes, pages);
+    replies.answerRead(region, address, bytes);
     return null;
   }
 

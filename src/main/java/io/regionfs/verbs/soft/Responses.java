@@ -17,9 +17,6 @@ final class Responses {
     long address;
     int bytes;
 
-    /** Whether to send the pages, and not a copy. */
-    boolean pages;
-
     /** Of an acknowledgement: all its requests were {@link Wire#SILENT}. */
     boolean silent;
 
@@ -83,7 +80,6 @@ final class Responses {
     response.count = 0;
     response.value = 0;
     response.bytes = 0;
-    response.pages = false;
     response.region = null;
     return response;
   }

@@ -20,10 +20,7 @@ import org.jspecify.annotations.Nullable;
  * device. It is not final, so that tests can imitate cards.
  */
 public class SoftDevice {
-  /**
-   * An access flag of this device: the memory is mapped from a file, and its pages can be sent
-   * without a copy.
-   */
+  /** An access flag of this device: the memory is mapped from a file, so pages may be missing. */
   public static final int FILE_PAGES = 1 << 30;
 
   /** Queue pair numbers are unique in the process, whatever device they belong to. */

@@ -36,9 +36,6 @@ final class Transmitter {
   private final long headers = Memory.allocate((long) MAX_FRAMES * Wire.HEADER_BYTES);
   private final @Nullable SoftMemoryRegion[] regions = new SoftMemoryRegion[MAX_PIECES];
 
-  /** The pieces of which the pages are sent, and no copies. */
-  private final boolean[] ofPages = new boolean[MAX_PIECES];
-
   private int pieceCount;
   private int firstPiece;
 
@@ -47,8 +44,6 @@ final class Transmitter {
    * as part of it is not in the list of pieces yet.
    */
   private final Segments answer = new Segments(1);
-
-  private boolean answersWithPages;
 
   private @Nullable Segments payload;
   private @Nullable Request payloadOf;
@@ -153,7 +148,7 @@ final class Transmitter {
         blocked = true; // the link's thread sends the rest
         return;
       }
-      if (firstPiece == pieceCount && !gather(stream)) {
+      if (firstPiece == pieceCount && !gather()) {
         blocked = false;
         pair.outputIsEmpty();
         return;
@@ -184,22 +179,14 @@ final class Transmitter {
    * as a negative number.
    */
   private long send(ByteStream stream, boolean releases) {
-    long first = pieces + (long) firstPiece * IOVEC_BYTES;
-    int end = firstPiece;
-    while (end < pieceCount && !ofPages[end]) {
-      end++;
-    }
-    boolean more = firstPiece + 1 < pieceCount || payload != null;
-    Memory.putLong(message + 16, first);
-    Memory.putLong(message + 24, end - firstPiece);
+    Memory.putLong(message + 16, pieces + (long) firstPiece * IOVEC_BYTES);
+    Memory.putLong(message + 24, pieceCount - firstPiece);
     if (releases) {
       sending = true;
       transmit.unlock();
     }
     try {
-      return end > firstPiece
-          ? stream.send(message, end < pieceCount)
-          : stream.sendPages(Memory.getLong(first), Memory.getLong(first + 8), more);
+      return stream.send(message);
     } finally {
       exitRegions(pieceCount);
       if (releases) {
@@ -252,7 +239,7 @@ final class Transmitter {
   }
 
   /** Fills the list of pieces; false if there is nothing to send. */
-  private boolean gather(ByteStream stream) {
+  private boolean gather() {
     firstPiece = 0;
     pieceCount = 0;
     gatheredRequests = payloadOf != null;
@@ -260,8 +247,7 @@ final class Transmitter {
     long room = SoftMemoryRegion.CHUNK_BYTES;
     while (room > 0 && pieceCount < MAX_PIECES) {
       if (payload != null) {
-        boolean asPages = answersWithPages && payload == answer && stream.canSendPages();
-        room -= placePayload(asPages ? PagePipe.BYTES : room, asPages);
+        room -= placePayload(room);
         continue;
       }
       if (frames == MAX_FRAMES || pieceCount + 2 > MAX_PIECES) {
@@ -272,20 +258,19 @@ final class Transmitter {
         break;
       }
       frames++;
-      place(header, Wire.HEADER_BYTES, null, false);
+      place(header, Wire.HEADER_BYTES, null);
     }
     return pieceCount > 0;
   }
 
-  private void place(long address, long bytes, @Nullable SoftMemoryRegion region, boolean asPages) {
+  private void place(long address, long bytes, @Nullable SoftMemoryRegion region) {
     long piece = pieces + (long) pieceCount * IOVEC_BYTES;
     Memory.putLong(piece, address);
     Memory.putLong(piece + 8, bytes);
-    ofPages[pieceCount] = asPages;
     regions[pieceCount++] = region;
   }
 
-  private long placePayload(long room, boolean asPages) {
+  private long placePayload(long room) {
     Segments from = payload;
     if (from == null) {
       return 0;
@@ -293,7 +278,7 @@ final class Transmitter {
     long placed = 0;
     while (segment < from.count && placed < room && pieceCount < MAX_PIECES) {
       int bytes = (int) Math.min(room - placed, from.length[segment] - segmentOffset);
-      place(from.address[segment] + segmentOffset, bytes, from.region[segment], asPages);
+      place(from.address[segment] + segmentOffset, bytes, from.region[segment]);
       placed += bytes;
       segmentOffset += bytes;
       if (segmentOffset == from.length[segment]) {
@@ -376,7 +361,6 @@ final class Transmitter {
     Wire.operand(header, response.value);
     if (response.type == Wire.READ_DATA) {
       Wire.length(header, response.bytes);
-      answersWithPages = response.pages;
       answer.clear();
       answer.add(response.address, response.bytes, region);
       begin(answer, null);
@@ -396,10 +380,7 @@ final class Transmitter {
             | (resync ? Wire.FLAG_RESYNC : 0));
     resync = false;
     switch (request.opcode) {
-      case IbvSendWR.IBV_WR_RDMA_READ -> {
-        Wire.type(header, Wire.READ);
-        Wire.operand(header, request.signalled ? Wire.LAST : 0);
-      }
+      case IbvSendWR.IBV_WR_RDMA_READ -> Wire.type(header, Wire.READ);
       case IbvSendWR.IBV_WR_ATOMIC_CMP_AND_SWP, IbvSendWR.IBV_WR_ATOMIC_FETCH_AND_ADD -> {
         boolean swap = request.opcode == IbvSendWR.IBV_WR_ATOMIC_CMP_AND_SWP;
         Wire.type(header, swap ? Wire.COMPARE_AND_SWAP : Wire.FETCH_AND_ADD);

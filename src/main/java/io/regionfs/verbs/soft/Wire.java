@@ -12,7 +12,7 @@ import io.regionfs.posix.Memory;
  * 24 operand: compare, add, or old value (8)                      32 swap (8)
  * </pre>
  *
- * The operand of a READ is {@link #LAST} if it is the last request of a batch.
+ * The operand of a READ is 0. Hosts up to 0.8.0 may send 1, which is ignored.
  *
  * <p>Requests are answered in order, each by one response; an ACK may answer several.
  */
@@ -48,12 +48,6 @@ final class Wire {
   static final int NOT_READY = 20;
 
   static final int DISCONNECT = 32;
-
-  /**
-   * Nothing that the peer asks for next depends on when the bytes are read. Older versions do not
-   * look at the operand.
-   */
-  static final long LAST = 1;
 
   /**
    * The operand of a SEND or WRITE for whose completion nobody waits. Its ACK may wait for the next
