@@ -100,7 +100,7 @@ public final class EngineRpcFactory extends BoltRaftRpcFactory {
   public RpcServer createRpcServer(Endpoint endpoint, ConfigHelper<RpcServer> helper) {
     com.alipay.remoting.rpc.RpcServer bolt =
         new com.alipay.remoting.rpc.RpcServer(endpoint.getIp(), endpoint.getPort(), true);
-    DirectResponses.install(); // a replica without a server calls nobody
+    EngineThreads.useOursForCalls(); // a replica without a server calls nobody
     RpcServer server = new BoltRpcServer(bolt);
     if (helper != null) {
       helper.config(server);

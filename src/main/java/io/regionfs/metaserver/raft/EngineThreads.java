@@ -1,6 +1,11 @@
 package io.regionfs.metaserver.raft;
 
+import com.alipay.remoting.ProtocolCode;
+import com.alipay.remoting.ProtocolManager;
 import com.alipay.remoting.TimerHolder;
+import com.alipay.remoting.rpc.RpcRemoting;
+import com.alipay.remoting.rpc.protocol.RpcProtocol;
+import com.alipay.remoting.rpc.protocol.RpcProtocolV2;
 import com.alipay.sofa.jraft.closure.InternalClosure;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.rpc.Connection;
@@ -14,6 +19,7 @@ import com.alipay.sofa.jraft.util.timer.RaftTimerFactory;
 import com.alipay.sofa.jraft.util.timer.Timer;
 import io.netty.util.HashedWheelTimer;
 import io.regionfs.threads.DaemonThreads;
+import java.lang.invoke.MethodHandles;
 import java.lang.reflect.AccessibleObject;
 import java.lang.reflect.Field;
 import java.time.Duration;
@@ -94,6 +100,20 @@ final class EngineThreads {
       for (int i = 0; i < TIMER_THREADS; i++) {
         timer.newTimeout(due -> {}, 0, TimeUnit.SECONDS);
       }
+    }
+  }
+
+  /** Bolt handles the messages of other replicas in our threads. For the whole process. */
+  static void useOursForCalls() {
+    try {
+      MethodHandles.lookup().ensureInitialized(RpcRemoting.class); // registers the protocols
+    } catch (IllegalAccessException e) {
+      throw new LinkageError("this Bolt registers its protocols in another way", e);
+    }
+    for (byte code : new byte[] {RpcProtocol.PROTOCOL_CODE, RpcProtocolV2.PROTOCOL_CODE}) {
+      ProtocolManager.getProtocol(ProtocolCode.fromBytes(code))
+          .getCommandHandler()
+          .registerDefaultExecutor(DaemonThreads.pool("raft-transport"));
     }
   }
 
