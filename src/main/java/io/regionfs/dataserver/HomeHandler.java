@@ -242,7 +242,6 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           STORE,
           COPY_FROM,
           COPY_FROM_HOME,
-          PULL,
           TRUNCATE,
           ALLOCATE,
           FENCE,

@@ -27,7 +27,6 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
           REPORT_LOST,
           REPLACE_LOST,
           HAND_OVER,
-          PULL,
           EARLIER_APPENDS,
           JOURNAL ->
           true;
@@ -60,7 +59,6 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
       }
       case RENUMBER_COPY ->
           memory.heldCopies().renumber(inode, call.getCopy(), call.getRenumberCopy());
-      case PULL -> replication.get().incoming().pull(inode, call.getCopy(), call.getPull());
       case EARLIER_APPENDS ->
           memory
               .heldCopies()

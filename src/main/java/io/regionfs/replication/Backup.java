@@ -3,7 +3,6 @@ package io.regionfs.replication;
 import io.regionfs.data.Region;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
-import io.regionfs.threads.Environment;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,9 +28,6 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 public final class Backup {
-  /** A link is fast if it takes at most so long for a byte: 800 Mbit/s. */
-  private static final long FAST_NANOS_PER_BYTE = 10;
-
   private final NodeId host;
   private final long number;
   private final Region region;
@@ -44,13 +40,6 @@ public final class Backup {
 
   /** The size when the resync began. Later changes have reached the backup by themselves. */
   private long goal;
-
-  private @Nullable AllocationAhead ahead;
-
-  /** Whether the last piece was sent over a fast link. */
-  private boolean fast;
-
-  private boolean cannotPull;
 
   private volatile @Nullable FsException failure;
 
@@ -114,19 +103,8 @@ public final class Backup {
     return copiedBytes;
   }
 
-  /** The backup has got a range, in so many nanoseconds. */
-  void sent(long from, long to, long nanos) {
-    copiedBytes = to;
-    fast = nanos <= (to - from) * FAST_NANOS_PER_BYTE;
-  }
-
-  /** A read that fails leaves any bytes behind, so a backup in sync never reads. */
-  boolean mayPull() {
-    return fast && !cannotPull && !inSync;
-  }
-
-  void cannotPull() {
-    cannotPull = true;
+  void copiedUpTo(long offset) {
+    copiedBytes = offset;
   }
 
   long goal() {
@@ -135,23 +113,6 @@ public final class Backup {
 
   void beginResync(long size) {
     goal = size;
-    if (ahead != null) {
-      ahead.rewind();
-    }
-  }
-
-  /** As {@link AllocationAhead#allocate}. */
-  void allocateAhead(Environment environment, long data, long dataEnd) {
-    if (ahead == null) {
-      ahead = new AllocationAhead(environment, region);
-    }
-    ahead.allocate(data, dataEnd);
-  }
-
-  void awaitMemory() {
-    if (ahead != null) {
-      ahead.await();
-    }
   }
 
   /** Why the backup was given up; null if no change of it has failed. */

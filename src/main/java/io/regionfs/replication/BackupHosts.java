@@ -11,15 +11,12 @@ import io.regionfs.model.NodeId;
 import io.regionfs.proto.AdoptCopy;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.EarlierAppends;
-import io.regionfs.proto.Exposure;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
-import io.regionfs.proto.Pull;
 import io.regionfs.store.AppendLog;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
-import io.regionfs.store.MemoryBytes;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.Collection;
@@ -170,45 +167,24 @@ final class BackupHosts implements AutoCloseable {
     return backup.as(number, others.openCopy(inode, backup.host(), number));
   }
 
-  /** Has a backup read a range of this host's memory. Returns false if it cannot. */
-  boolean pull(InodeId inode, Backup backup, Exposure range) {
-    Pull.Builder pull = Pull.newBuilder().setPrimary(homes.self().value()).setRange(range);
-    return tryCall(inode, backup, HomeCall.newBuilder().setPull(pull));
-  }
-
   /** The appends whose senders may not have got their answers, the oldest first. */
   EarlierAppends earlierAppends(LentRegion region) {
     return appends.get().forBackup(region);
   }
 
-  /** Tells a backup of appends whose bytes it has. */
+  /** Tells a backup of appends whose bytes it has, unless its release is too old for that. */
   void passOnAppends(InodeId inode, EarlierAppends earlier, Backup backup) {
-    if (!earlier.equals(EarlierAppends.getDefaultInstance())) {
-      boolean unused = tryCall(inode, backup, HomeCall.newBuilder().setEarlierAppends(earlier));
+    if (earlier.equals(EarlierAppends.getDefaultInstance())) {
+      return;
     }
-  }
-
-  /** Makes a call that a backup of an older release does not know. */
-  private boolean tryCall(InodeId inode, Backup backup, HomeCall.Builder call) {
+    HomeCall.Builder call = HomeCall.newBuilder().setInode(inode.value()).setCopy(backup.number());
     try {
-      var unused =
-          others.ask(backup.host(), call.setInode(inode.value()).setCopy(backup.number()).build());
-      return true;
+      var unused = others.ask(backup.host(), call.setEarlierAppends(earlier).build());
     } catch (FsException e) {
       if (e.errno() != Errno.EOPNOTSUPP) {
         throw e;
       }
-      return false;
     }
-  }
-
-  /** The bytes that a primary offers to a backup of this host. */
-  MemoryBytes.Source pulled(Pull pull) {
-    Exposure range = pull.getRange();
-    NodeId primary = new NodeId(pull.getPrimary());
-    return (done, target, length) ->
-        others.readExposed(
-            primary, range.getAddress() + done, range.getKey(), target, (int) length);
   }
 
   /** A host has a write lease, or a backup that was not made by {@link #make}. */

@@ -1,6 +1,5 @@
 package io.regionfs.replication;
 
-import io.regionfs.data.OffsetChecks;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -11,7 +10,6 @@ import io.regionfs.proto.BeginPart;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.JournalCall;
-import io.regionfs.proto.Pull;
 import io.regionfs.store.BackupReplicas;
 import io.regionfs.store.LentMemory;
 import io.regionfs.store.LentRegion;
@@ -107,18 +105,6 @@ public final class IncomingReplicas {
     }
     memory.beginPart(inode, number, ask.getLayoutVersion(), ask.getBytes());
     replicator.watch();
-  }
-
-  /** Fills a range of a backup. Its lock keeps it from being dropped or emptied meanwhile. */
-  public void pull(InodeId inode, long number, Pull pull) {
-    long offset = pull.getRange().getOffset();
-    long length = pull.getRange().getLength();
-    OffsetChecks.checkAllocation(offset, length);
-    memory
-        .heldCopies()
-        .find(inode, number)
-        .changes()
-        .write(offset, length, replicator.hosts().pulled(pull));
   }
 
   /** As {@link BackupReplicas#adopt}. */

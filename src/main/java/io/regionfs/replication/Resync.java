@@ -13,9 +13,6 @@ import io.regionfs.placement.Placer;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.store.LentRegion;
 import io.regionfs.store.files.Pages;
-import io.regionfs.store.keys.ExposedRange;
-import io.regionfs.store.keys.KeyRequest;
-import io.regionfs.store.keys.Wanted;
 import io.regionfs.threads.Environment;
 import java.util.Collection;
 import java.util.HashSet;
@@ -32,9 +29,6 @@ import org.slf4j.LoggerFactory;
 final class Resync {
   private static final Logger LOG = LoggerFactory.getLogger(Resync.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
-
-  /** A backup reads this much at once. Changes wait meanwhile, so the link has to be fast. */
-  private static final int PULLED_BYTES = 8 << 20;
 
   /** A host that takes over the region asks for its next step more often than this. */
   private static final long MOVING_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -291,67 +285,16 @@ final class Resync {
       primary.at(
           List.of(backup),
           one -> {
-            prepare(backup, data, dataEnd);
-            long began = environment.nanos();
-            long end = pull(backup, data, dataEnd);
-            if (end == data) {
-              end = Math.min(data + PIECE_BYTES, dataEnd);
-              send(one, data, end);
+            if (backup.copiedBytes() == 0 && (data > 0 || dataEnd < backup.goal())) {
+              // Writes that extend a region would ask for memory ahead, also in the holes.
+              one.truncate(backup.goal());
             }
-            backup.sent(data, end, environment.nanos() - began);
+            long end = Math.min(data + PIECE_BYTES, dataEnd);
+            send(one, data, end);
+            backup.copiedUpTo(end);
           });
     } else {
       finish(backup, size);
-    }
-  }
-
-  /**
-   * Lets a backup read the next bytes itself, which saves two copies of them. Returns where these
-   * end; {@code data} if they have to be sent.
-   */
-  private long pull(Backup backup, long data, long dataEnd) {
-    ExposedRange exposure = backup.mayPull() && dataEnd - data > PIECE_BYTES ? exposed(data) : null;
-    if (exposure == null) {
-      return data;
-    }
-    long end = Math.min(dataEnd, exposure.end());
-    end = Math.min(end, (data / PULLED_BYTES + 1) * PULLED_BYTES);
-    io.regionfs.proto.Exposure range =
-        io.regionfs.proto.Exposure.newBuilder()
-            .setOffset(data)
-            .setLength(end - data)
-            .setAddress(exposure.remoteAddress() + (data - exposure.offset()))
-            .setKey(exposure.remoteKey())
-            .build();
-    if (hosts.pull(inode, backup, range)) {
-      return end;
-    }
-    backup.cannotPull();
-    return data;
-  }
-
-  /** Null if the device refuses, or keys are scarce. */
-  private @Nullable ExposedRange exposed(long offset) {
-    try {
-      LentRegion.Exposed exposed = region.expose(new KeyRequest(offset, offset + 1, Wanted.READ));
-      region.endLoan(exposed);
-      return exposed.loan() != 0 ? null : exposed.exposures().stream().findFirst().orElse(null);
-    } catch (FsException e) {
-      LOG.debug("region {} is not exposed to its backup: {}", inode, e.getMessage());
-      return null;
-    }
-  }
-
-  /**
-   * Gives a backup its size and its memory before the bytes. Writes that extend a region would ask
-   * for memory ahead, also where the file has holes.
-   */
-  private void prepare(Backup backup, long data, long dataEnd) {
-    if (backup.copiedBytes() == 0 && (data > 0 || dataEnd < backup.goal())) {
-      backup.region().truncate(backup.goal());
-    }
-    if (!backup.isInSync() && dataEnd - data > PIECE_BYTES) {
-      backup.allocateAhead(environment, data, dataEnd);
     }
   }
 
@@ -359,7 +302,6 @@ final class Resync {
     primary.at(
         List.of(backup),
         one -> {
-          backup.awaitMemory();
           one.truncate(size);
           var unused = one.finalStat();
           region

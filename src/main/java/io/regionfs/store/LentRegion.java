@@ -528,7 +528,7 @@ public final class LentRegion {
    * Exposures of a range, in the order of their offsets and complete up to {@code coveredTo}, and
    * perhaps of other ranges.
    *
-   * @param loan not 0: they are for one transfer, after which {@link #endLoan} is due
+   * @param loan not 0: they are for one transfer, after which {@link LentMemory#endLoan} is due
    */
   public record Exposed(List<ExposedRange> exposures, long coveredTo, long loan) {}
 
@@ -540,10 +540,6 @@ public final class LentRegion {
   /** The same, and also for ranges behind it that the writer will need, if memory is to spare. */
   public Exposed expose(KeyRequest ask, ExtentSet ahead) {
     return lentSlot.withAllowance(() -> tryExpose(ask, ahead));
-  }
-
-  public void endLoan(Exposed exposed) {
-    host.exposures().endLoan(exposed.loan);
   }
 
   private Exposed tryExpose(KeyRequest ask, ExtentSet ahead) {

@@ -66,15 +66,12 @@ class ResyncTest {
   }
 
   @Test
-  void aBackupThatReadsItsBytesItselfGetsThemAll() {
+  void aSparseFileArrivesWithItsHoles() {
     write(3 * MIB + 5000, 7 * MIB);
     write(14 * MIB, 11 * MIB + 1);
 
-    var pulls = cluster.network.record(call -> call.request().getHome().hasPull());
-
     assertThat(operator.move(file.inode, alpha, beta)).isEmpty();
 
-    assertThat(pulls).isNotEmpty();
     file.check(beta);
     assertThat(operator.metadata().attributes(file.inode).allocatedBytes()).isLessThan(20 * MIB);
   }

@@ -25,7 +25,6 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.JournalCall;
 import io.regionfs.proto.Ping;
-import io.regionfs.proto.Pull;
 import io.regionfs.proto.ReadFiles;
 import io.regionfs.proto.Seek;
 import io.regionfs.proto.SetTimes;
@@ -147,7 +146,6 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setAdoptCopy(AdoptCopy.getDefaultInstance()),
             HomeCallSender.to(1).setFence(1),
             HomeCallSender.to(1).setCards(ChangedRanges.getDefaultInstance()),
-            HomeCallSender.to(1).setPull(Pull.getDefaultInstance()),
             HomeCallSender.to(1).setFindAppend(HomeCall.getDefaultInstance().getFindAppend()),
             HomeCallSender.to(1).setBeginPart(BeginPart.getDefaultInstance()),
             HomeCallSender.to(1)

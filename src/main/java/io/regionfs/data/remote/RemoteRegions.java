@@ -1,7 +1,6 @@
 package io.regionfs.data.remote;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.data.BufferTurn;
 import io.regionfs.data.HostSurvey;
 import io.regionfs.data.MappedBuffer;
 import io.regionfs.data.Region;
@@ -46,7 +45,6 @@ import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.Environment;
-import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Fabric;
 import java.time.Duration;
 import java.util.List;
@@ -398,34 +396,6 @@ public final class RemoteRegions implements Regions {
           MappedBuffer buffer = MappedBuffer.make(fabric, RemoteRing.BUFFER_BYTES);
           return new RemoteRing(homes.options().attempt(), host, link, place, bytes, buffer);
         });
-  }
-
-  /**
-   * Reads memory that another host has exposed, straight into memory that is not registered. Makes
-   * one attempt, because the key may be that of other memory later.
-   *
-   * @throws FsException EOPNOTSUPP if that fails; nothing is transferred afterwards
-   */
-  public void readExposed(NodeId host, long address, int key, long target, int length) {
-    BufferTurn.Unregistered memory = new BufferTurn.Unregistered(fabric, target, length);
-    Homes.Attempt<Boolean> read =
-        link -> {
-          try (BufferTurn turn = memory.awaitTurn()) {
-            Batch batch = link.connection().newBatch();
-            batch.read(target, turn.key(), address, key, length);
-            link.connection().execute(batch, homes.options().attemptFor(length));
-            return true;
-          } catch (FsException e) {
-            throw new FsException(Errno.EOPNOTSUPP, "node " + host + " was not read: " + e, e);
-          }
-        };
-    if (!homes.tryOnce(host, read)) {
-      throw Thread.interrupted()
-          ? new FsException(Errno.EINTR, "interrupted while node " + host + " is read")
-          : new FsException(
-              Errno.EOPNOTSUPP, "node " + host + " was not read: the transfer has failed");
-    }
-    homes.traffic().oneSided().read(length);
   }
 
   /** What this object has transferred. */
