@@ -24,6 +24,9 @@ import java.util.stream.Collectors;
  * @param manifest the part of the whole one that is loaded
  */
 public record Restore(Target target, Generation newest, Manifest whole, Manifest manifest) {
+  /** The default of {@code run --persist-fallback}. */
+  public static final Duration USUALLY_MOST_LOST = Duration.ofMinutes(15);
+
   /**
    * Empty if the target has no generation at all.
    *

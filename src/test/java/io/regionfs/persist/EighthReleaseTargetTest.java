@@ -50,4 +50,15 @@ class EighthReleaseTargetTest {
         .containsPattern("00000002-.* quiet")
         .containsPattern("00000003-.* partial");
   }
+
+  @Test
+  void generationsSaysWhatTheNextJobSkips() throws Exception {
+    Path target = top.resolve("target");
+
+    assertThat(shell.regionfsInThisJvm("generations", target).succeeded().err())
+        .contains("the next 'run' loads generation 2", "Generation 3 may have half a checkpoint");
+
+    assertThat(shell.regionfsInThisJvm("generations", target, "--resume-from", 3).succeeded().err())
+        .doesNotContain("the next 'run'");
+  }
 }

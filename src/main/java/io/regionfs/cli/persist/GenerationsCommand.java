@@ -22,6 +22,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +43,8 @@ import picocli.CommandLine.Spec;
       "%nThe newest is last. LOCATION is the directory in TARGET that has all files of the"
           + " generation, or else the manifest that says where each is. The exit code is 1 if a"
           + " manifest is damaged. STATE is quiet, final, recent or partial: 'run' prefers the"
-          + " first two.%n"
+          + " first two. If the next 'run' would not load all of the newest generation, a last line"
+          + " on standard error says what it would load.%n"
     },
     footer = {"%nExamples:", "  regionfs generations /backup/run7"})
 public final class GenerationsCommand implements Callable<Integer> {
@@ -114,8 +116,27 @@ public final class GenerationsCommand implements Callable<Integer> {
       if (!listing.problems.isEmpty()) {
         throw new CommandException(String.join("; ", listing.problems));
       }
+      Optional<Restore> newest = Restore.of(opened, OptionalLong.empty());
+      if (newest.isPresent()) {
+        announceSkip(newest.get());
+      }
     }
     return ExitCodes.DONE;
+  }
+
+  private void announceSkip(Restore newest) throws IOException {
+    Restore chosen = newest.resumable(Restore.USUALLY_MOST_LOST);
+    if (chosen.skips()) {
+      List<String> leftOut = chosen.leftOut();
+      String line =
+          "With the default --persist-fallback, the next 'run' loads generation %d%s. Generation %d may have half a checkpoint, as %s"
+              .formatted(
+                  chosen.manifest().generation(),
+                  leftOut.isEmpty() ? "" : " without " + String.join(", ", leftOut),
+                  newest.manifest().generation(),
+                  newest.doubt());
+      Objects.requireNonNull(spec).commandLine().getErr().println(line);
+    }
   }
 
   private void promote(Target opened, long number) throws IOException, InterruptedException {

@@ -8,6 +8,7 @@ import io.regionfs.cli.persist.Schedule;
 import io.regionfs.cli.persist.Targets;
 import io.regionfs.model.UserInput;
 import io.regionfs.persist.Persister;
+import io.regionfs.persist.Restore;
 import io.regionfs.persist.Target;
 import io.regionfs.temporary.Staging;
 import java.nio.file.Path;
@@ -16,7 +17,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -121,10 +121,12 @@ final class PersistOptions {
   }
 
   private Duration fallback() {
-    String text = Objects.requireNonNullElse(fallback, "15m");
-    return text.matches("0+[smhd]?")
+    if (fallback == null) {
+      return Restore.USUALLY_MOST_LOST;
+    }
+    return fallback.matches("0+[smhd]?")
         ? Duration.ZERO
-        : Schedule.interval("--persist-fallback", text);
+        : Schedule.interval("--persist-fallback", fallback);
   }
 
   private void add(String pair, String mountPoint, Map<Path, String> targets) {
