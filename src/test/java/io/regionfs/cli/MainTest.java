@@ -124,6 +124,7 @@ class MainTest {
   void doctorChecksTheOptionsOfAMount() {
     assertThat(run("doctor", "--listen", "192.0.2.1")).isEqualTo(1);
     assertThat(out.toString()).contains("192.0.2.1 is not an address of this host");
+    assertThat(err.toString()).contains("a mount would fail here");
     assertThat(run("doctor", "--rdma-device", "nothing")).isEqualTo(1);
     assertThat(out.toString()).contains("fail  fabric", "no RDMA device");
     assertThat(run("doctor", "--listen", "0.0.0.0")).isEqualTo(2);

@@ -118,7 +118,7 @@ public final class DiskDirectory implements AutoCloseable {
 
   private static @Nullable String refusal(MountTable.Mount mount) {
     if (mount.isRegionFs() || IN_MEMORY.matcher(mount.type()).matches()) {
-      return "is on %s, whose files take the memory that the disk is to spare"
+      return "is on %s, which stores its files in memory and not on a disk"
           .formatted(mount.isRegionFs() ? "RegionFS" : "a " + mount.type());
     }
     return OF_NETWORK.matcher(mount.type() + " " + mount.source()).matches()

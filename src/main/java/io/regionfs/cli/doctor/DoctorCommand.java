@@ -1,5 +1,6 @@
 package io.regionfs.cli.doctor;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Json;
 import io.regionfs.cli.options.DiskCacheCheck;
 import io.regionfs.cli.options.FabricOptions;
@@ -83,6 +84,9 @@ public final class DoctorCommand implements Callable<Integer> {
         print(findings, out);
       }
       out.flush();
+    }
+    if (failed && !json) {
+      throw new CommandException("a mount would fail here: the lines with 'fail' say why");
     }
     return failed ? ExitCodes.FAILED : ExitCodes.DONE;
   }
