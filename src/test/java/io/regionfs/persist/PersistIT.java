@@ -229,10 +229,13 @@ class PersistIT {
   void theLogDirectoryOfADeadHostKeepsItsStoredCopy() throws Exception {
     try (ClusterFixture cluster = new ClusterFixture(2)) {
       Path job = Files.createDirectories(cluster.mnt(1).resolve("job/logs")).resolveSibling("");
-      String script = "mkdir -p \"$0/train\"; while echo x >>\"$0/train/loss\"; do sleep 0.1; done";
+      // It stays open. A closed file of this age could be a rank's part of the checkpoint.
+      String script = "mkdir -p \"$0/train\"; while echo x; do sleep 0.4; done >>\"$0/train/loss\"";
       Process rank = shell.start("sh", "-c", script, cluster.mnt(2).resolve("job/logs/rank1"));
       try {
-        await("the rank has written", () -> Files.exists(job.resolve("logs/rank1/train/loss")));
+        await(
+            "the rank has written",
+            () -> job.resolve("logs/rank1/train/loss").toFile().length() > 0);
         shell.regionfs("persist", job, disk).succeeded();
         Files.write(job.resolve("step-1.pt"), new byte[2 << 20]);
         cluster.cluster("cut", 2).succeeded();
