@@ -42,8 +42,9 @@ class DiskCacheIT {
       long first = Long.parseLong(out.replaceFirst("(?s)first \"loadedBytes\":(\\d+).*", "$1"));
       assertThat(first).isBetween(bytes, bytes + bytes / 50);
       assertThat(out).contains("second \"loadedBytes\":0\n", "cached 0\n", "removed 8");
+      // Each byte leaves the disk once: the second epoch finds the mount's pages.
       assertThat(out)
-          .containsPattern("loaded 0 B from its origin and 1\\d\\d.* from the hosts. disks");
+          .containsPattern("loaded 0 B from its origin and 8\\d\\.\\d MiB from the hosts. disks");
     }
   }
 
