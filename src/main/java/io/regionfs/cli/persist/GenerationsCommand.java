@@ -126,17 +126,22 @@ public final class GenerationsCommand implements Callable<Integer> {
 
   private void announceSkip(Restore newest) throws IOException {
     Restore chosen = newest.resumable(Restore.USUALLY_MOST_LOST);
-    if (chosen.skips()) {
-      List<String> leftOut = chosen.leftOut();
-      String line =
-          "With the default --persist-fallback, the next 'run' loads generation %d%s. Generation %d may have half a checkpoint, as %s"
-              .formatted(
-                  chosen.manifest().generation(),
-                  leftOut.isEmpty() ? "" : " without " + String.join(", ", leftOut),
-                  newest.manifest().generation(),
-                  newest.doubt());
-      Objects.requireNonNull(spec).commandLine().getErr().println(line);
+    if (!chosen.skips()) {
+      return;
     }
+    long loaded = chosen.manifest().generation();
+    StringBuilder line =
+        new StringBuilder("With the default --persist-fallback, the next 'run' loads generation ");
+    line.append(loaded);
+    for (String directory : chosen.leftOut()) {
+      line.append(" without the directory '%s', which lacks the marker".formatted(directory));
+    }
+    if (loaded != newest.manifest().generation()) {
+      line.append(
+          ". Generation %d may have half a checkpoint, as %s"
+              .formatted(newest.manifest().generation(), newest.doubt()));
+    }
+    Objects.requireNonNull(spec).commandLine().getErr().println(line);
   }
 
   private void promote(Target opened, long number) throws IOException, InterruptedException {
