@@ -436,7 +436,7 @@ final class FileHandlers implements AutoCloseable {
   }
 
   /** Pages are written back to their own offset, even if the file was opened with O_APPEND. */
-  private static void writePages(Request in, Reply out, Opened opened, long offset, int length) {
+  private void writePages(Request in, Reply out, Opened opened, long offset, int length) {
     if (opened.cache != null) {
       opened.cache.onStores(offset + length);
     }
@@ -448,6 +448,7 @@ final class FileHandlers implements AutoCloseable {
         throw e; // the pages stay, because they may not be fetched again
       }
       out.error(e.errno());
+      caches.pageWrites().end(in.unique()); // or the drop would wait for this request
       opened.file.dropPages(offset, length); // nobody waits for this thread any more
       return;
     }

@@ -19,8 +19,6 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a program hears when stores of its mapping cannot be written; what 'refresh' says. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -79,49 +77,6 @@ class MappingFailuresIT extends SharedCluster {
       assertThat(file.read(one, 100 * PAGE)).isEqualTo(1);
       assertThat(one.get(0)).isEqualTo((byte) 2);
     }
-  }
-
-  /** Stores twice as much as the quota allows. */
-  private static final String BEYOND_QUOTA =
-      """
-      import errno, mmap, os, subprocess, sys, time
-      def outcome(call, *arguments):
-          try:
-              call(*arguments)
-          except OSError as error:
-              return errno.errorcode[error.errno]
-      home, path, first = sys.argv[1:]
-      with open(home, "wb") as made:
-          made.write(b"old")
-          made.truncate(2 << 20)
-      file = os.open(path, os.O_RDWR)
-      pages = mmap.mmap(file, 0)
-      pages[:] = b"x" * len(pages)
-      if first == "msync":
-          assert outcome(pages.flush) == "EDQUOT"
-      else:
-          subprocess.run([first, path], stdout=subprocess.DEVNULL)
-      end = time.monotonic() + 30
-      while pages[:] != open(home, "rb").read():
-          assert time.monotonic() < end, "the mapping keeps bytes that the file lacks"
-          time.sleep(0.05)
-      other = os.dup(file)
-      assert outcome(os.close, file) == "EDQUOT"
-      assert outcome(os.close, other) is None
-      """;
-
-  @ParameterizedTest
-  @ValueSource(strings = {"msync", "cat"})
-  void refusedStoresLeaveTheMappingAndFailTheWritersCloseWhoeverHearsOfThemFirst(String first)
-      throws Exception {
-    Path directory = Files.createDirectory(cluster.mnt(1).resolve(first));
-    cluster.regionfs("quota", "set", directory, "--bytes", "1M").succeeded();
-    Path elsewhere = cluster.mnt(2).resolve(first).resolve("f");
-    cluster
-        .shell
-        .run("python3", "-c", BEYOND_QUOTA, directory.resolve("f"), elsewhere, first)
-        .succeeded();
-    Files.delete(elsewhere);
   }
 
   @Test

@@ -1,0 +1,57 @@
+package io.regionfs.fs.pages;
+
+import io.regionfs.testing.cluster.SharedCluster;
+import io.regionfs.testing.cluster.Shell;
+import java.nio.file.Path;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A mapping whose stores exceed a quota. */
+class RefusedStoresIT extends SharedCluster {
+  /** Stores twice as much as the quota allows. Then a new file takes all of it. */
+  private static final String BEYOND_QUOTA =
+      """
+      import errno, mmap, os, subprocess, sys, time
+      def outcome(call, *arguments):
+          try:
+              call(*arguments)
+          except OSError as error:
+              return errno.errorcode[error.errno]
+      home, path, first = sys.argv[1:]
+      with open(home, "wb") as made:
+          made.write(b"old")
+          made.truncate(2 << 20)
+      file = os.open(path, os.O_RDWR)
+      pages = mmap.mmap(file, 0)
+      pages[:] = b"x" * len(pages)
+      if first == "msync":
+          assert outcome(pages.flush) == "EDQUOT"
+      else:
+          subprocess.run([first, path], stdout=subprocess.DEVNULL)
+      end = time.monotonic() + 30
+      while pages[:] != open(home, "rb").read():
+          assert time.monotonic() < end, "the mapping keeps bytes that the file lacks"
+          time.sleep(0.05)
+      other = os.dup(file)
+      assert outcome(os.close, file) == "EDQUOT"
+      assert outcome(os.close, other) is None
+      pages.close()
+      os.unlink(path)
+      with open(path, "wb") as next_file:
+          next_file.write(bytes(1 << 20))
+      """;
+
+  @ParameterizedTest
+  @CsvSource({"msync, 2", "cat, 2", "msync, 1"})
+  void refusedStoresLeaveTheMappingAndFailTheWritersCloseWhoeverHearsOfThemFirst(
+      String first, int writer) throws Exception {
+    String name = first + writer;
+    Path directory = cluster.mnt(1).resolve(name);
+    cluster.exec(1, "mkdir", directory).succeeded();
+    cluster.exec(1, Shell.REGIONFS, "quota", "set", directory, "--bytes", "1M").succeeded();
+    Path mapped = cluster.mnt(writer).resolve(name).resolve("f");
+    cluster
+        .exec(writer, "/usr/bin/python3", "-c", BEYOND_QUOTA, directory.resolve("f"), mapped, first)
+        .succeeded();
+  }
+}
