@@ -204,7 +204,7 @@ def copied_to_another_mount():
     source, target = os.open(there, os.O_RDONLY), os.open(here + '.copy', os.O_RDWR | os.O_CREAT)
     for text in b'y' * 300001, b'z':
         os.write(os.open(here, os.O_WRONLY | os.O_APPEND), text)
-        if KERNEL < (6, 9):  # no passthrough
+        if KERNEL < (6, 9) or os.environ.get('REGIONFS_WITHOUT'):  # no passthrough
             os.fstat(source)
         while os.copy_file_range(source, target, 1 << 30):
             pass

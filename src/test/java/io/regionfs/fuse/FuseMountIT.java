@@ -1,12 +1,14 @@
 package io.regionfs.fuse;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.regionfs.fuse.transport.Transport;
 import io.regionfs.model.Caller;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.LibC;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.Seeds;
@@ -148,6 +150,9 @@ class FuseMountIT extends FuseMountFixture {
   @Test
   void aWriteOfOneMebibyteIsOneRequest() {
     assumeTrue(Files.exists(PagesLimit.SETTING), "skipped: Linux 6.13 has as many pages");
+    assumeFalse(
+        mount.features().withheld().contains(HostFeature.LARGE_REQUESTS),
+        "skipped: an older Linux is imitated");
     assumeTrue(MountShell.has("python3"), "skipped: no python3");
     String begin =
         "python3 -c 'import mmap, os; f = os.open(\"a\", os.O_WRONLY | os.O_CREAT);"

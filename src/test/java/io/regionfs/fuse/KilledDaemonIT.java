@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
 import io.regionfs.testing.cluster.DaemonAssertions;
 import java.io.BufferedReader;
@@ -106,6 +108,9 @@ class KilledDaemonIT {
 
   @Test
   void mappingsOfWhatTheKernelUsesItselfGoOn() throws Exception {
+    assumeTrue(
+        HostFeatures.ofThisProcess().has(HostFeature.PASSTHROUGH),
+        "skipped: passthrough needs root and Linux 6.9");
     Process daemon = start("passing");
     try (Mapper mapper = mapped()) {
       mapper.store(0, 1);
