@@ -39,10 +39,12 @@ import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.HandleRecords;
 import io.regionfs.restart.MountRecords;
+import io.regionfs.threads.DaemonThreads;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /** Handles requests about open files. {@link #close} closes those that are still open. */
@@ -73,6 +75,9 @@ final class FileHandlers implements AutoCloseable {
   private final OriginReads originReads;
   private final ClosingFiles closing = new ClosingFiles(ClosingFiles.GRACE);
   private final HandleTable<Opened> files = new HandleTable<>();
+
+  /** A drop waits for the file's other write-backs, so it must not take a thread from them. */
+  private final Executor refusedPages = DaemonThreads.pool(4, "fuse-refused");
 
   /**
    * @param backing the file that the kernel may use itself; null if there is none
@@ -411,7 +416,8 @@ final class FileHandlers implements AutoCloseable {
     checkEnd(offset, length);
     int flags = in.int32(Write.WRITE_FLAGS);
     if ((flags & Write.FROM_CACHE) != 0) {
-      writePages(in, out, opened, offset, length);
+      writePages(in, opened, offset, length);
+      sendWritten(out, length);
     } else {
       Runnable write = () -> write(in, out, opened, offset, length);
       whileChanging(
@@ -436,7 +442,7 @@ final class FileHandlers implements AutoCloseable {
   }
 
   /** Pages are written back to their own offset, even if the file was opened with O_APPEND. */
-  private void writePages(Request in, Reply out, Opened opened, long offset, int length) {
+  private void writePages(Request in, Opened opened, long offset, int length) {
     if (opened.cache != null) {
       opened.cache.onStores(offset + length);
     }
@@ -444,15 +450,12 @@ final class FileHandlers implements AutoCloseable {
       opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
     } catch (FsException e) {
       opened.onChanged(); // reads must not find the refused bytes in the pages
-      if (e.errno() != Errno.ENOSPC && e.errno() != Errno.EDQUOT) {
-        throw e; // the pages stay, because they may not be fetched again
+      // After other failures the pages stay, because they may not be fetched again.
+      if (e.errno() == Errno.ENOSPC || e.errno() == Errno.EDQUOT) {
+        refusedPages.execute(() -> opened.file.dropPages(offset, length));
       }
-      out.error(e.errno());
-      caches.pageWrites().end(in.unique()); // or the drop would wait for this request
-      opened.file.dropPages(offset, length); // nobody waits for this thread any more
-      return;
+      throw e;
     }
-    sendWritten(out, length);
   }
 
   private static boolean wentThroughPages(Opened opened, int writeFlags) {

@@ -3,6 +3,7 @@ package io.regionfs.fs.pages;
 import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -52,6 +53,36 @@ class RefusedStoresIT extends SharedCluster {
     Path mapped = cluster.mnt(writer).resolve(name).resolve("f");
     cluster
         .exec(writer, "/usr/bin/python3", "-c", BEYOND_QUOTA, directory.resolve("f"), mapped, first)
+        .succeeded();
+  }
+
+  /** Every second page, so that each is written back in a request of its own. */
+  private static final String SCATTERED =
+      """
+      import errno, mmap, os, sys, time
+      file = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+      os.ftruncate(file, 6000 * mmap.PAGESIZE)
+      pages = mmap.mmap(file, 0)
+      pages[::2 * mmap.PAGESIZE] = b"x" * 3000
+      try:
+          pages.flush()
+          sys.exit("all stores fit")
+      except OSError as error:
+          assert error.errno == errno.EDQUOT
+      end = time.monotonic() + 60
+      while pages[:] != open(sys.argv[2], "rb").read():
+          assert time.monotonic() < end, "the mapping keeps bytes that the file lacks"
+          time.sleep(0.2)
+      """;
+
+  @Test
+  void moreRefusedWriteBacksThanANodeHasThreadsAllEnd() throws Exception {
+    Path directory = cluster.mnt(1).resolve("scattered");
+    cluster.exec(1, "mkdir", directory).succeeded();
+    cluster.exec(1, Shell.REGIONFS, "quota", "set", directory, "--bytes", "1M").succeeded();
+    Path mapped = cluster.mnt(2).resolve("scattered/f");
+    cluster
+        .exec(2, "/usr/bin/python3", "-c", SCATTERED, mapped, directory.resolve("f"))
         .succeeded();
   }
 }

@@ -55,7 +55,7 @@ public final class PendingPageWrites {
         && (request.int32(Write.WRITE_FLAGS) & Write.FROM_CACHE) != 0;
   }
 
-  /** Called when a request, of whatever kind, was answered. May be called twice. */
+  /** Called when a request, of whatever kind, was served. */
   public void end(long request) {
     Pending write = noted ? requests.remove(request) : null;
     if (write != null) {
