@@ -26,6 +26,26 @@ class GrowthFaultsTest extends WorstMoments {
 
   private boolean struck;
 
+  @Test
+  void aFullClusterRefusesAWriteWithoutLookingForHoles() {
+    NodeHost.Node home = cluster.add(HOME_BYTES, "dirsync").node();
+    Program writer = new Program(cluster.add(HOME_BYTES, "dirsync").node());
+    try (OpenFile open = open(writer.node, makeFile(home, InodeId.ROOT))) {
+      for (int page = 0; page < 40; page += 2) {
+        writer.write(open, (long) page * PAGE, PAGE, 1, false);
+      }
+      fill(home, "at the home", HOME_BYTES - 20 * PAGE);
+      fill(writer.node, "at the writer", HOME_BYTES);
+      var seeks = cluster.network.record(call -> call.request().getHome().hasSeek());
+
+      assertThatThrownBy(() -> writer.write(open, HOME_BYTES / 2, 16 * PAGE, 2, false))
+          .isInstanceOfSatisfying(
+              FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC));
+
+      assertThat(seeks).isEmpty();
+    }
+  }
+
   static Stream<Arguments> cuts() {
     return Stream.of(1, 2)
         .flatMap(
@@ -221,10 +241,14 @@ class GrowthFaultsTest extends WorstMoments {
   }
 
   private void fill(NodeHost.Node home) {
+    fill(home, "filler", HOME_BYTES - PAGE);
+  }
+
+  private void fill(NodeHost.Node home, String name, int bytes) {
     InodeId filler =
-        home.files().makeFile(InodeId.ROOT, Name.of("filler"), 0666, Program.CALLER).inode();
+        home.files().makeFile(InodeId.ROOT, Name.of(name), 0666, Program.CALLER).inode();
     try (OpenFile open = open(home, filler)) {
-      new Program(home).write(open, 0, HOME_BYTES - PAGE, 1, false);
+      new Program(home).write(open, 0, bytes, 1, false);
     }
     cluster.awaitRenewals();
   }
