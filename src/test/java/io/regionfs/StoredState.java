@@ -67,7 +67,14 @@ public enum StoredState {
    * seals and a cache that keeps its links. target/ has three generations of checkpoints with the
    * marker "done": 1 and 2 are quiet, and 3 lacks a shard and its marker.
    */
-  RELEASE_0_8_0("/release-0.8.0/state.tar.gz");
+  RELEASE_0_8_0("/release-0.8.0/state.tar.gz"),
+
+  /**
+   * Of commit 00720617, with a log, a snapshot and a target like the last one's. Its cache is
+   * writable, excludes "*.tmp" and has the new file train/index. disk/ is root's disk cache with
+   * the five pieces of the origin /var/tmp/stored/origin: sample, train/large and train/sparse.
+   */
+  RELEASE_0_9_0("/release-0.9.0/state.tar.gz");
 
   private final String resource;
 

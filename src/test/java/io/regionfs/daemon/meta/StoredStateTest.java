@@ -50,6 +50,7 @@ class StoredStateTest {
   private static final long FINGERPRINT_OF_0_6_0 = 0x7215d42c9805b81fL;
   private static final long FINGERPRINT_OF_0_7_0 = 0x79bf1e8fd0c822d6L;
   private static final long FINGERPRINT_OF_0_8_0 = 0xe6e3988fc1f09da5L;
+  private static final long FINGERPRINT_OF_0_9_0 = 0x7014b6b21cfa3aaL;
 
   private static final long EXPORTED = 35;
   private static final long UNLINKED = 36;
@@ -164,6 +165,18 @@ class StoredStateTest {
           assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_8_0);
           assertThat(state.query(caches).getCaches().getCachesList()).hasSize(1);
           assertThat(tree(state)).contains("/cache/sample: ", "/stripes/two: ", "/sealed/one: ");
+        });
+  }
+
+  @Test
+  void theNinthReleaseKeepsItsWritableCacheWithTheNewFile() throws Exception {
+    openBoth(
+        StoredState.RELEASE_0_9_0,
+        state -> {
+          assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_9_0);
+          assertThat(tree(state))
+              .contains("/cache/train/sparse: ", "/cache/train/index: ", "/stripes/two: ")
+              .doesNotContain("left-out.tmp");
         });
   }
 

@@ -7,24 +7,35 @@ import io.regionfs.testing.cluster.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
-/** Today's commands on the target of {@link StoredState#RELEASE_0_8_0}. */
-class EighthReleaseTargetTest {
+/** Today's commands on the targets of releases whose checkpoints have a marker. */
+@ParameterizedClass
+@EnumSource(names = {"RELEASE_0_8_0", "RELEASE_0_9_0"})
+class MarkedReleasedTargetTest {
   private static final int REPEATS = 600_000;
 
   private final Shell shell = new Shell(Map.of());
 
   @TempDir private Path top = Path.of("");
 
+  private final StoredState release;
+
+  MarkedReleasedTargetTest(StoredState release) {
+    this.release = release;
+  }
+
   @BeforeEach
   void unpack() throws IOException, InterruptedException {
-    StoredState.RELEASE_0_8_0.unpack(top);
+    release.unpack(top);
   }
 
   @ParameterizedTest
@@ -56,7 +67,11 @@ class EighthReleaseTargetTest {
     Path target = top.resolve("target");
 
     assertThat(shell.regionfsInThisJvm("generations", target).succeeded().err())
-        .contains("the next 'run' loads generation 2", "Generation 3 may have half a checkpoint");
+        .contains(
+            release == StoredState.RELEASE_0_8_0
+                ? List.of(
+                    "the next 'run' loads generation 2", "Generation 3 may have half a checkpoint")
+                : List.of("the next 'run' loads generation 3 without the directory 'step-3'"));
 
     assertThat(shell.regionfsInThisJvm("generations", target, "--resume-from", 3).succeeded().err())
         .doesNotContain("the next 'run'");
