@@ -343,7 +343,7 @@ public final class Node implements ServingProcess {
       next.mounted(mounted.handover());
       if (mounted.features().has(HostFeature.RESEND)) {
         remark = joined(remark, next.remark());
-      } else {
+      } else if (!launch.deployment().choosesRestart()) {
         oldKernel = next.remark();
       }
     } else {
@@ -550,7 +550,8 @@ public final class Node implements ServingProcess {
 
   /** What only this process knows to be wrong; empty: nothing. */
   private String trouble(Fabric fabric) {
-    return joined(remark, fabric.trouble(), HeapLimit.ofProcess().trouble());
+    String beneath = mount == null ? "" : mount.trouble();
+    return joined(remark, beneath, fabric.trouble(), HeapLimit.ofProcess().trouble());
   }
 
   private static String joined(String... remarks) {
@@ -559,8 +560,15 @@ public final class Node implements ServingProcess {
 
   @Override
   public String remark() {
+    String beneath = mount == null ? "" : mount.remark();
     return joined(
-        lostMemory, remark, memoryNotes, oldKernel, openPorts, WebPage.warning(options.page()));
+        lostMemory,
+        remark,
+        beneath,
+        memoryNotes,
+        oldKernel,
+        openPorts,
+        WebPage.warning(options.page()));
   }
 
   @Override

@@ -29,6 +29,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -36,6 +37,9 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,6 +68,9 @@ public final class FuseMount implements AutoCloseable {
   private final RequestService service;
   private final MountHandover handover;
   private boolean closed;
+
+  /** Null unless programs could see the directory beneath while this mount replaced a dead one. */
+  private volatile @Nullable BareDirectory beneath;
 
   /** A connection whose INIT has been answered. */
   private record Connection(
@@ -122,6 +129,32 @@ public final class FuseMount implements AutoCloseable {
       throws IOException {
     Path mountPoint = MountPoint.prepare(directory, options);
     PagesLimit.raise();
+    var unused = FuseSession.loadLibrary();
+    BareDirectory beneath = StaleMounts.makeWay(mountPoint);
+    FuseMount mount;
+    try {
+      mount = mountByBestTransport(mountPoint, fileSystem, options, records, afterCrash);
+    } catch (IOException | RuntimeException e) {
+      if (beneath != null) {
+        beneath.close();
+      }
+      throw e;
+    }
+    if (beneath != null) {
+      mount.beneath = beneath;
+      beneath.moveIntoMount();
+    }
+    return mount;
+  }
+
+  @MustBeClosed
+  private static FuseMount mountByBestTransport(
+      Path mountPoint,
+      FileSystem fileSystem,
+      FuseOptions options,
+      MountRecords records,
+      boolean afterCrash)
+      throws IOException {
     int cpus = Runtime.getRuntime().availableProcessors();
     TransportChoice transport = TransportChoice.of(options.transport(), cpus, afterCrash);
     try {
@@ -263,6 +296,19 @@ public final class FuseMount implements AutoCloseable {
     return service.caches().features();
   }
 
+  /** What programs have written beneath the mount, and is not in it yet; empty: nothing. */
+  public String trouble() {
+    return Optional.ofNullable(beneath).map(BareDirectory::trouble).orElse("");
+  }
+
+  /** For the user who has mounted; empty: nothing. */
+  public String remark() {
+    return Stream.ofNullable(beneath)
+        .flatMap(directory -> Stream.of(directory.lastRenaming(), directory.trouble()))
+        .filter(text -> !text.isEmpty())
+        .collect(Collectors.joining("; "));
+  }
+
   public MountHandover handover() {
     return handover;
   }
@@ -397,6 +443,7 @@ public final class FuseMount implements AutoCloseable {
       return;
     }
     closed = true;
+    Optional.ofNullable(beneath).ifPresent(BareDirectory::close);
     try {
       unmount();
     } catch (IOException e) {

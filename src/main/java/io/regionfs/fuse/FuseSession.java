@@ -65,18 +65,21 @@ final class FuseSession implements AutoCloseable {
     this.reply = new Reply(channel(), NativeBuffer::new);
   }
 
-  /** Mounts. If this fails, the message of the IOException says what the user can do. */
-  static FuseSession mount(Path mountPoint, FuseOptions options) throws IOException {
-    LibFuse2 library;
+  /** The first call takes most of the time that a mount needs. */
+  static LibFuse2 loadLibrary() throws IOException {
     try {
-      library = LibFuse2.load();
+      return LibFuse2.load();
     } catch (UnsatisfiedLinkError e) {
       throw new IOException("libfuse2 is missing: apt-get install libfuse2 fuse3", e);
     }
+  }
+
+  /** Mounts. If this fails, the message of the IOException says what the user can do. */
+  static FuseSession mount(Path mountPoint, FuseOptions options) throws IOException {
+    LibFuse2 library = loadLibrary();
     FuseOperations operations = new FuseOperations(Runtime.getSystemRuntime());
     Pointer operationsMemory = Struct.getMemory(operations);
     String[] arguments = arguments(mountPoint, options);
-    StaleMounts.makeWay(mountPoint);
     long results = Memory.allocate(16);
     try {
       StringBuilder said = new StringBuilder();

@@ -7,7 +7,9 @@ import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,11 +63,12 @@ public final class StaleMounts {
   /**
    * Removes a dead mount that cannot be replaced. Programs see the directory beneath from now on,
    * so the caller has done all that it can before it mounts.
+   *
+   * @return that directory, which the caller closes; null if nothing was removed
    */
-  static void makeWay(Path mountPoint) throws IOException {
-    if (!mayMoveMounts()) {
-      heal(mountPoint);
-    }
+  static @Nullable BareDirectory makeWay(Path mountPoint) throws IOException {
+    Instant before = Instant.now();
+    return !mayMoveMounts() && heal(mountPoint) ? new BareDirectory(mountPoint, before) : null;
   }
 
   private static boolean mayMoveMounts() {

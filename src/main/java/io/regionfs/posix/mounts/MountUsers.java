@@ -10,8 +10,10 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
@@ -21,6 +23,7 @@ import java.util.stream.Collectors;
  */
 public final class MountUsers {
   private static final int MOST_NAMED = 5;
+  private static final int MAPPED_INODE_FIELD = 4;
   private static final int MAPPED_PATH_FIELD = 5;
 
   /**
@@ -41,6 +44,28 @@ public final class MountUsers {
         .at(mountPoint)
         .map(mount -> new MountUsers(mount.device()).all())
         .orElse(List.of());
+  }
+
+  /**
+   * The numbers of the inodes that are open or mapped for writing under a path below this one,
+   * whichever filesystem they are in. Before Linux 5.14 only mappings tell their inode.
+   */
+  static Set<Long> inodesWrittenBelow(Path directory) {
+    List<Path> tops = List.of(directory);
+    Set<Long> inodes = new HashSet<>();
+    for (Path process : entries(Path.of("/proc"))) {
+      for (Path descriptor : entries(process.resolve("fd"))) {
+        if (leadsInto(descriptor, tops) && isOpenForWriting(descriptor)) {
+          lines(process.resolve("fdinfo/" + descriptor.getFileName())).stream()
+              .filter(line -> line.startsWith("ino:"))
+              .forEach(line -> inodes.add(Long.parseUnsignedLong(line.substring(4).strip())));
+        }
+      }
+      mappingsBelow(process, tops).stream()
+          .filter(MountUsers::isSharedAndWritable)
+          .forEach(fields -> inodes.add(Long.parseUnsignedLong(fields[MAPPED_INODE_FIELD])));
+    }
+    return inodes;
   }
 
   /** For a message, as "process 12 (vi), 34 (bash)". */
@@ -70,13 +95,9 @@ public final class MountUsers {
           writes |= isOpenForWriting(descriptor);
         }
       }
-      for (String line : read(process.resolve("maps")).lines().toList()) {
-        String[] fields = line.split(" +", MAPPED_PATH_FIELD + 1);
-        if (fields.length > MAPPED_PATH_FIELD
-            && isBelow(NativeText.shown(fields[MAPPED_PATH_FIELD]), tops)) {
-          uses = true;
-          writes |= fields[1].matches(".w.s");
-        }
+      for (String[] mapping : mappingsBelow(process, tops)) {
+        uses = true;
+        writes |= isSharedAndWritable(mapping);
       }
       long pid = Long.parseLong(String.valueOf(process.getFileName()));
       String name = NativeText.shown(read(process.resolve("comm"))).strip();
@@ -84,6 +105,19 @@ public final class MountUsers {
     } catch (IOException e) {
       return Optional.empty(); // the process has ended, or belongs to another user
     }
+  }
+
+  /** The fields of each line of its maps that names a file below these directories. */
+  private static List<String[]> mappingsBelow(Path process, List<Path> tops) {
+    return lines(process.resolve("maps")).stream()
+        .map(line -> line.split(" +", MAPPED_PATH_FIELD + 1))
+        .filter(fields -> fields.length > MAPPED_PATH_FIELD)
+        .filter(fields -> isBelow(NativeText.shown(fields[MAPPED_PATH_FIELD]), tops))
+        .toList();
+  }
+
+  private static boolean isSharedAndWritable(String[] mapping) {
+    return mapping[1].matches(".w.s");
   }
 
   /** Where the process sees the filesystem. Its table shows only what is below its root. */
@@ -126,6 +160,14 @@ public final class MountUsers {
       return found; // the process has ended
     }
     return found;
+  }
+
+  private static List<String> lines(Path file) {
+    try {
+      return read(file).lines().toList();
+    } catch (IOException e) {
+      return List.of(); // the process has ended, or belongs to another user
+    }
   }
 
   private static String read(Path file) throws IOException {
