@@ -148,9 +148,18 @@ public final class Slurm {
 
   /** Sends SIGTERM to the tasks of these steps. Returns whether Slurm has accepted that. */
   public static boolean warn(List<String> steps) throws InterruptedException {
-    return ask(Stream.concat(Stream.of("scancel", "--signal=TERM"), steps.stream())
-            .toArray(String[]::new))
-        .isPresent();
+    return ask(warning(steps).toArray(String[]::new)).isPresent();
+  }
+
+  /**
+   * scancel refuses the components of a heterogeneous step, such as 1.2+0. Only the controller
+   * finds all of them by the step's own id.
+   */
+  static List<String> warning(List<String> steps) {
+    return Stream.concat(
+            Stream.of("scancel", "--ctld", "--signal=TERM"),
+            steps.stream().map(step -> step.replaceFirst("\\+\\d+$", "")).distinct())
+        .toList();
   }
 
   /**

@@ -48,6 +48,12 @@ class SlurmTest {
   }
 
   @Test
+  void aHeterogeneousStepIsWarnedOnceAndAsAWhole() {
+    assertThat(Slurm.warning(List.of("1.2+0", "1.2+1", "7_2.0", "5+1.3")))
+        .containsExactly("scancel", "--ctld", "--signal=TERM", "1.2", "7_2.0", "5+1.3");
+  }
+
+  @Test
   void onlyTheJobsOwnStateCountsInAnArray() {
     assertThat(Slurm.goesOn("7", "8 COMPLETING\n7 RUNNING\n")).isTrue();
     assertThat(Slurm.goesOn("7", "17 RUNNING\n7 COMPLETING\n")).isFalse();
