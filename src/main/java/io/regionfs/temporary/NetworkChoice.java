@@ -23,7 +23,8 @@ import java.util.stream.Stream;
  */
 record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
   private static final Comparator<HostAddress> BEST_FIRST =
-      Comparator.comparing((HostAddress one) -> !one.primary())
+      Comparator.comparing(HostAddress::tunnel)
+          .thenComparing(one -> !one.primary())
           .thenComparing(one -> one.ip().contains(":"))
           .thenComparingInt(one -> -one.megabits())
           .thenComparing(HostAddress::interfaceName); // so all hosts take the same rail

@@ -17,16 +17,16 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class NetworkChoiceTest {
   private static final HostAddress DOCKER =
-      new HostAddress("172.17.0.1", "172.17.0.0/16", "docker0", "", 400_000, false);
+      new HostAddress("172.17.0.1", "172.17.0.0/16", "docker0", "", 400_000, false, false);
 
   private static HostAddress ethernet(int network, int host) {
     return new HostAddress(
-        "10.0." + network + "." + host, "10.0." + network + ".0/24", "eth0", "", 1000, true);
+        "10.0." + network + "." + host, "10.0." + network + ".0/24", "eth0", "", 1000, true, false);
   }
 
   private static HostAddress infiniband(int host, boolean usable) {
     return new HostAddress(
-        "10.1.0." + host, "10.1.0.0/16", "ib0", usable ? "mlx5_0" : "", 100_000, false);
+        "10.1.0." + host, "10.1.0.0/16", "ib0", usable ? "mlx5_0" : "", 100_000, false, false);
   }
 
   private static List<String> choices(Wish wish, List<HostAddress> a, List<HostAddress> b) {
@@ -70,10 +70,22 @@ class NetworkChoiceTest {
 
   @Test
   void aFastRoutedNetworkComesBeforeASharedManagementNetwork() {
-    HostAddress a = new HostAddress("10.2.1.1", "10.2.1.0/31", "eth1", "", 400_000, false);
-    HostAddress b = new HostAddress("10.2.2.1", "10.2.2.0/31", "eth1", "", 400_000, false);
+    HostAddress a = new HostAddress("10.2.1.1", "10.2.1.0/31", "eth1", "", 400_000, false, false);
+    HostAddress b = new HostAddress("10.2.2.1", "10.2.2.0/31", "eth1", "", 400_000, false, false);
     assertThat(choices(Wish.AUTO, List.of(ethernet(0, 1), a), List.of(ethernet(0, 2), b)))
         .containsExactly("10.2.2.1", "10.0.0.2");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0", "1000"})
+  void aTunnelComesLastEvenWithTheDefaultRoute(int megabits) {
+    IntFunction<List<HostAddress>> host =
+        n ->
+            List.of(
+                new HostAddress("100.64.0." + n, "100.64.0.0/24", "a-vpn", "", 0, true, true),
+                new HostAddress("10.0.0." + n, "10.0.0.0/24", "eth0", "", megabits, false, false));
+    assertThat(choices(Wish.AUTO, host.apply(1), host.apply(2)))
+        .containsExactly("10.0.0.2", "100.64.0.2");
   }
 
   private static HostAddress card(String name, String device, int gigabits, int net, int host) {
@@ -83,6 +95,7 @@ class NetworkChoiceTest {
         name,
         device,
         1000 * gigabits,
+        false,
         false);
   }
 

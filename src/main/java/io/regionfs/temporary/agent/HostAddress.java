@@ -10,9 +10,16 @@ import java.net.InetAddress;
  * @param device the usable RDMA device that serves it; empty: none
  * @param megabits the speed of its link; 0: unknown
  * @param primary whether ssh has arrived at it, or its interface has the default route
+ * @param tunnel whether its packets travel in those of another network
  */
 public record HostAddress(
-    String ip, String network, String interfaceName, String device, int megabits, boolean primary) {
+    String ip,
+    String network,
+    String interfaceName,
+    String device,
+    int megabits,
+    boolean primary,
+    boolean tunnel) {
 
   public boolean rdma() {
     return !device.isEmpty();

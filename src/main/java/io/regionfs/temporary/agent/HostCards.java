@@ -66,7 +66,7 @@ public final class HostCards {
       }
     }
     return found.isEmpty()
-        ? List.of(new HostAddress("127.0.0.1", "127.0.0.0/8", "lo", "", 0, true))
+        ? List.of(new HostAddress("127.0.0.1", "127.0.0.0/8", "lo", "", 0, true, false))
         : found;
   }
 
@@ -87,7 +87,8 @@ public final class HostCards {
       refusals.putAll(refused);
     }
     String network = HostAddress.network(address, prefixBits);
-    return new HostAddress(address.getHostAddress(), network, link, chosen, megabits, primary);
+    return new HostAddress(
+        address.getHostAddress(), network, link, chosen, megabits, primary, devices.isTunnel(link));
   }
 
   /** Of two devices on one interface, only one gets its address. */

@@ -43,6 +43,13 @@ import java.util.stream.Stream;
 public record RdmaDevices(Path root, Map<String, List<InetAddress>> addresses) {
   private static final String CLASS = "sys/class/infiniband";
   private static final String IWARP_NODE = "RNIC";
+  private static final String LOWER = "lower_";
+
+  /** PPP, IPIP, IPv6 tunnels, SIT, GRE, and those without a header. Source: linux/if_arp.h. */
+  private static final Set<String> TUNNEL_TYPES =
+      Set.of("512", "768", "769", "776", "778", "823", "65534");
+
+  private static final Set<String> TUNNELS_OF_ETHERNET = Set.of("DEVTYPE=vxlan", "DEVTYPE=geneve");
 
   public RdmaDevices {
     addresses = Map.copyOf(addresses);
@@ -86,15 +93,38 @@ public record RdmaDevices(Path root, Map<String, List<InetAddress>> addresses) {
     return !type.equals("unspecified") && !type.startsWith("usNIC");
   }
 
-  /** The speed of an interface; 0: unknown, as for most virtual ones. */
-  public int megabitsOf(String networkInterface) {
-    String speed = line(root.resolve("sys/class/net").resolve(networkInterface).resolve("speed"));
-    return speed.matches("\\d{1,8}") ? Integer.parseInt(speed) : 0;
+  /**
+   * The speed of an interface; 0: unknown. Linux reports 10 Gbit/s for each tun, veth and bridge,
+   * so an interface without a card counts only for the cards beneath it, as a bond or a VLAN does.
+   */
+  public int megabitsOf(String networkInterface) throws IOException {
+    Path link = root.resolve("sys/class/net").resolve(networkInterface);
+    String speed = line(link.resolve("speed"));
+    int reported = speed.matches("\\d{1,8}") ? Integer.parseInt(speed) : 0;
+    if (Files.exists(link.resolve("device"))) {
+      return reported;
+    }
+    int beneath = 0;
+    for (String name : names(link)) {
+      beneath += name.startsWith(LOWER) ? megabitsOf(name.substring(LOWER.length())) : 0;
+    }
+    return Math.min(reported, beneath);
+  }
+
+  /** Whether an interface wraps its packets in those of another network, as that of a VPN does. */
+  public boolean isTunnel(String networkInterface) {
+    Path link = root.resolve("sys/class/net").resolve(networkInterface);
+    return Files.exists(link.resolve("tun_flags"))
+        || TUNNEL_TYPES.contains(line(link.resolve("type")))
+        || line(link.resolve("uevent")).lines().anyMatch(TUNNELS_OF_ETHERNET::contains);
   }
 
   /** A port's rate reads "400 Gb/sec (4X NDR)". On Ethernet the kernel only approximates it. */
-  private int megabitsOf(Path port, boolean ethernet, Set<String> interfaces) {
-    int speed = ethernet ? interfaces.stream().mapToInt(this::megabitsOf).max().orElse(0) : 0;
+  private int megabitsOf(Path port, boolean ethernet, Set<String> interfaces) throws IOException {
+    int speed = 0;
+    for (String networkInterface : ethernet ? interfaces : Set.<String>of()) {
+      speed = Math.max(speed, megabitsOf(networkInterface));
+    }
     String rate = line(port.resolve("rate")).split(" ", -1)[0];
     return speed == 0 && rate.matches("\\d{1,5}(\\.\\d)?")
         ? (int) (1000 * Double.parseDouble(rate))
