@@ -22,6 +22,11 @@ public interface Deployment {
 
   Remedy addMemory(String host);
 
+  /** Whether nodes get {@code -o restart} although the user has not given it. */
+  default boolean choosesRestart() {
+    return false;
+  }
+
   /** What the node needs beside its own directories. Cleaners of /tmp must spare these too. */
   default List<Path> directories() {
     return List.of();

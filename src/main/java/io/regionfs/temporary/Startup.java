@@ -73,7 +73,7 @@ public final class Startup {
     this.outlives = outlives;
     this.leavesStep = hosts.leavesStep();
     List<String> named = hosts.named();
-    List<String> chosen = named.isEmpty() ? hosts.job().hosts() : named;
+    List<String> chosen = named.isEmpty() ? defaultHosts(hosts.job(), outlives) : named;
     boolean inJob = !chosen.isEmpty() && hosts.jobOfSteps().hosts().containsAll(chosen);
     this.job = inJob ? hosts.jobOfSteps() : Launcher.Job.NONE;
     this.noted = outlives && !inJob ? hosts.knownPlan() : Optional.empty();
@@ -87,6 +87,11 @@ public final class Startup {
     if (!outlives && options.stages().outFrom().isPresent() && options.stages().out().isEmpty()) {
       throw new IllegalArgumentException("--stage-out-from needs --stage-out");
     }
+  }
+
+  /** Outside of Slurm, {@code run} can be tried on one machine. */
+  private static List<String> defaultHosts(Launcher.Job job, boolean outlives) {
+    return outlives || !Slurm.ownJob().isEmpty() ? job.hosts() : List.of("localhost");
   }
 
   public Agents agents(Reporter reporter) throws IOException {

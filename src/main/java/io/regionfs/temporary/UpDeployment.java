@@ -62,6 +62,11 @@ public record UpDeployment(Path state, Deployment byHand, AtomicReference<Cluste
   }
 
   @Override
+  public boolean choosesRestart() {
+    return true;
+  }
+
+  @Override
   public List<Path> directories() {
     return List.of(Objects.requireNonNull(state.getParent()));
   }

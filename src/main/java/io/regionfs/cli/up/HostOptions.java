@@ -20,7 +20,8 @@ final class HostOptions {
       names = "--hosts",
       paramLabel = "LIST",
       description =
-          "The hosts, as ssh knows them: gpu[01-08],alice@big. Default: those of the Slurm job.")
+          "The hosts, as ssh knows them: gpu[01-08],alice@big. Default: those of the Slurm job;"
+              + " for 'run' outside of a job, this host.")
   private List<String> lists = new ArrayList<>();
 
   @Option(
