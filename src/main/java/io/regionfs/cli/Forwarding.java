@@ -1,10 +1,11 @@
 package io.regionfs.cli;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.cli.placement.DrainCommand;
-import io.regionfs.cli.status.StatusCommand;
 import io.regionfs.cli.status.TopCommand;
+import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.temporary.JobMount;
 import io.regionfs.temporary.RemoteCluster;
 import io.regionfs.temporary.RemoteMount;
@@ -14,13 +15,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.ExecutionException;
 import picocli.CommandLine.IExecutionStrategy;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.ParseResult;
 
-/** Executes a command here, or on a host of the {@link RemoteMount} that its paths are in. */
+/**
+ * Executes a command here, or on a host of the {@link RemoteMount} that its paths are in. A command
+ * that ends and removes nothing also finds a mount that the user has not named.
+ */
 final class Forwarding implements IExecutionStrategy {
   /** All paths that these commands take are in the mount. */
   private static final Set<String> COMMANDS =
@@ -42,6 +47,22 @@ final class Forwarding implements IExecutionStrategy {
           "balance",
           "bench");
 
+  /** These only look, or fill spare memory. So it does no harm if they meet the wrong job. */
+  private static final Set<String> HARMLESS =
+      Set.of(
+          "status",
+          "top",
+          "host list",
+          "region",
+          "du",
+          "quota list",
+          "quota check",
+          "find",
+          "check",
+          "meta status",
+          "cache list",
+          "prefetch");
+
   /** Their default is the host on which they run, which the user has not chosen. */
   private static final Set<String> FOR_ALL_HOSTS = Set.of("prefetch", "evict");
 
@@ -50,29 +71,48 @@ final class Forwarding implements IExecutionStrategy {
     List<CommandLine> commands = program.asCommandLineList();
     CommandLine last = commands.get(commands.size() - 1);
     try {
+      Optional<Path> implied =
+          isHarmless(commands) && givenPaths(last).isEmpty() ? impliedMount() : Optional.empty();
       Optional<? extends RemoteMount> cluster =
-          isForwarded(commands) ? find(last) : Optional.empty();
-      return cluster.isPresent()
-          ? forward(program, last, cluster.get())
-          : new CommandLine.RunLast().execute(program);
+          isForwarded(commands) ? find(commands, implied) : Optional.empty();
+      if (cluster.isPresent()) {
+        return forward(program, last, cluster.get(), implied);
+      }
+      implied.ifPresent(mount -> supply(last, mount));
+      return new CommandLine.RunLast().execute(program);
     } catch (IOException | InterruptedException | CommandException e) {
       throw new ExecutionException(last, "" + e.getMessage(), e);
     }
   }
 
-  private static Optional<? extends RemoteMount> find(CommandLine last)
-      throws IOException, InterruptedException {
-    Optional<RemoteCluster> cluster = RemoteCluster.of(paths(last));
-    boolean onlyLooks =
-        last.getCommand() instanceof StatusCommand || last.getCommand() instanceof TopCommand;
-    return cluster.isEmpty() && onlyLooks
-        ? JobMount.of(paths(last), last.getCommandName())
-        : cluster;
+  private static Optional<Path> impliedMount() {
+    return ImpliedMount.of(
+        MountTable.now(), System.getenv("REGIONFS_MOUNT"), Path.of("").toAbsolutePath());
   }
 
-  private static int forward(ParseResult program, CommandLine last, RemoteMount mount)
+  /** Gives a command the path that its user has left out. */
+  private static void supply(CommandLine command, Path mount) {
+    for (ArgSpec parameter : command.getCommandSpec().positionalParameters()) {
+      if (isPath(parameter)) {
+        parameter.setValue(parameter.isMultiValue() ? List.of(mount) : mount);
+      }
+    }
+  }
+
+  private static Optional<? extends RemoteMount> find(
+      List<CommandLine> commands, Optional<Path> implied) throws IOException, InterruptedException {
+    List<Path> paths =
+        implied.map(List::of).orElseGet(() -> paths(commands.get(commands.size() - 1)));
+    Optional<RemoteCluster> cluster = RemoteCluster.of(paths);
+    return cluster.isEmpty() && isHarmless(commands) ? JobMount.of(paths, name(commands)) : cluster;
+  }
+
+  private static int forward(
+      ParseResult program, CommandLine last, RemoteMount mount, Optional<Path> implied)
       throws IOException, InterruptedException {
-    int exitCode = mount.run(arguments(program, last), givenPaths(last).isEmpty());
+    List<String> arguments = arguments(program, last);
+    implied.ifPresent(path -> arguments.add(path.toString()));
+    int exitCode = mount.run(arguments, implied.isEmpty() && givenPaths(last).isEmpty());
     if (last.getCommand() instanceof DrainCommand drain && mount instanceof RemoteCluster cluster) {
       drain.moveReplicas(cluster.maintenance(Reporters.of(last.getCommandSpec())), exitCode);
     }
@@ -82,12 +122,27 @@ final class Forwarding implements IExecutionStrategy {
   private static boolean isForwarded(List<CommandLine> commands) {
     CommandLine last = commands.get(commands.size() - 1);
     return commands.size() > 1
-        && COMMANDS.contains(commands.get(1).getCommandName())
+        && (COMMANDS.contains(commands.get(1).getCommandName()) || isHarmless(commands))
         && last.getCommandSpec().positionalParameters().stream().anyMatch(Forwarding::isPath)
         && !last.getParseResult().hasMatchedOption(TopCommand.HTTP) // it listens on this host
         && !last.getParseResult().hasMatchedOption("--meta")
         && commands.stream()
             .noneMatch(one -> one.isUsageHelpRequested() || one.isVersionHelpRequested());
+  }
+
+  private static boolean isHarmless(List<CommandLine> commands) {
+    ParseResult last = commands.get(commands.size() - 1).getParseResult();
+    return HARMLESS.contains(name(commands))
+        && !last.hasMatchedOption("--repair")
+        && !last.hasMatchedOption("--meta");
+  }
+
+  /** As "quota list". */
+  private static String name(List<CommandLine> commands) {
+    return commands.stream()
+        .skip(1)
+        .map(CommandLine::getCommandName)
+        .collect(Collectors.joining(" "));
   }
 
   private static boolean isPath(ArgSpec parameter) {

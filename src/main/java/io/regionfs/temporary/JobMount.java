@@ -8,12 +8,15 @@ import io.regionfs.temporary.agent.Slurm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * The filesystem of one of this user's running Slurm jobs, as a login host finds it: the steps of
@@ -46,9 +49,10 @@ public final class JobMount implements RemoteMount {
   }
 
   /**
-   * Empty if this host has the mount, or if no job has one. $SLURM_JOB_ID chooses a job.
+   * Empty if this host has the mount, or if no job has one. $SLURM_JOB_ID chooses a job, and
+   * otherwise the working directory.
    *
-   * @param paths absolute and normalized; none or one
+   * @param paths absolute and normalized; the first one counts
    * @throws CommandException if there are several jobs to choose from
    */
   public static Optional<JobMount> of(List<Path> paths, String command)
@@ -71,13 +75,19 @@ public final class JobMount implements RemoteMount {
         }
       }
     }
+    if (jobs.size() > 1 && paths.isEmpty()) {
+      Set<String> here = runningIn(Path.of("").toAbsolutePath());
+      if (!Collections.disjoint(jobs.keySet(), here)) {
+        jobs.keySet().retainAll(here);
+      }
+    }
     if (jobs.size() > (paths.isEmpty() ? 1 : MOST_SEARCHED)) {
       throw new CommandException(
           "your jobs %s have a filesystem, choose one: SLURM_JOB_ID=%s %s"
               .formatted(
                   Reporter.some(jobs.keySet()),
                   jobs.keySet().iterator().next(),
-                  Program.command(command)));
+                  Program.command((Object[]) command.split(" ", -1))));
     }
     return jobs.isEmpty()
         ? Optional.empty()
@@ -89,6 +99,17 @@ public final class JobMount implements RemoteMount {
     return steps.contains(" " + Launcher.STEP_NAME)
         ? hostsByJob(steps, squeue("--states=RUNNING", "--format=%i %A"))
         : new HashMap<>();
+  }
+
+  /** The jobs that have this working directory, which is usually where they were submitted. */
+  private static Set<String> runningIn(Path directory) throws InterruptedException {
+    return squeue("--states=RUNNING", "--format=%A %Z")
+        .lines()
+        .map(line -> line.split(" ", 2))
+        .filter(
+            words -> words.length == 2 && Directories.resolved(Path.of(words[1])).equals(directory))
+        .map(words -> words[0])
+        .collect(Collectors.toSet());
   }
 
   /** Empty without Slurm. */

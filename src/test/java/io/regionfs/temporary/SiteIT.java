@@ -144,6 +144,52 @@ class SiteIT {
   }
 
   @Test
+  void aJobOnOneMachineNeedsNoOptionAndItsCommandsFindItsMount() throws Exception {
+    String script =
+        """
+        cat >job <<'END'
+        mkdir /tmp/job/of-the-job other/of-the-directory
+        touch /tmp/job/of-the-job/file other/of-the-directory/file
+        echo x >/tmp/job/sealed; regionfs seal /tmp/job/sealed; regionfs prefetch
+        regionfs du; cd other; env -u REGIONFS_MOUNT regionfs du
+        ! regionfs drain nobody
+        END
+        as guest regionfs mount other --memory 32M
+        as guest env REGIONFS_WITHOUT=after-6.8 regionfs run /tmp/job -- sh -e ../job
+        as guest regionfs umount other""";
+    try (SshHosts hosts = new SshHosts(1)) {
+      assertThat(on(hosts, "gpu01", script))
+          .containsSubsequence(
+              "is up on 1 host",
+              "1 file with 2 B loaded",
+              "of-the-job",
+              "of-the-directory",
+              "several mounts")
+          .doesNotContain("-o restart");
+    }
+  }
+
+  @Test
+  void filesThatAreMadeWhileAUserMountsAgainAreInTheMount() throws Exception {
+    String script =
+        """
+        cat >job <<'END'
+        regionfs mount mine --memory 64M --state-dir state
+        until [ -e stop ]; do n=$((n + 1)); if echo $n 2>/dev/null >mine/$n; then echo $n; fi; sleep 0.001; done >made &
+        kill -KILL $(cat state/lock); while stat -f mine >/dev/null 2>&1; do sleep 0.1; done
+        regionfs mount mine --memory 64M --state-dir state
+        touch stop; wait
+        for n in $(cat made); do [ -e mine/$n ] || echo "missing: $n"; done
+        grep -h 'from beneath' state/regionfs.log
+        regionfs umount mine --discard; ls -A mine | sed 's/^/missing: /'
+        END
+        as guest bash -e ../job""";
+    try (SshHosts hosts = new SshHosts(1)) {
+      assertThat(on(hosts, "gpu01", script)).contains("from beneath").doesNotContain("missing");
+    }
+  }
+
+  @Test
   void theCommandInheritsWhatItWouldWithoutRun() throws Exception {
     try (SshHosts hosts = new SshHosts(1)) {
       String said =

@@ -49,6 +49,20 @@ class SlurmJobIT {
 
   @Test
   @Tag("full")
+  void eachTaskOfAHeterogeneousStepIsWarned() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      BatchJob job = new BatchJob(hosts, TRAIN);
+      job.edit("srun ./train", "srun -N1 -n1 ./train : -N1 -n1 ./train");
+      job.submit();
+      awaitStep(job, 0);
+      job.run("scancel --batch --signal=TERM 1");
+      job.resume();
+      awaitStep(job, 1);
+    }
+  }
+
+  @Test
+  @Tag("full")
   void aCommandWithoutSrunGetsSigtermIfSlurmSignalsOnlyRun() throws Exception {
     cancelCommandWithoutSrun(true);
   }
@@ -156,7 +170,7 @@ class SlurmJobIT {
 
   @Test
   @Tag("full")
-  void statusAndTopOnTheLoginHostFindTheJob() throws Exception {
+  void commandsThatOnlyLookFindTheJobFromTheLoginHost() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       BatchJob job = new BatchJob(hosts, TRAIN);
       job.submit();
@@ -167,6 +181,13 @@ class SlurmJobIT {
       assertThat(job.run("regionfs top -b -n 1 " + mount + "/checkpoints")).contains("gpu02");
       assertThat(job.run("sh -c 'regionfs status /tmp/other 2>&1; true'"))
           .contains("/tmp/other is in no RegionFS of this host or of your job 1");
+      assertThat(job.run("regionfs host list")).contains("gpu01", "gpu02");
+      assertThat(job.run("env REGIONFS_MOUNT=" + mount + " regionfs du")).contains("(total)");
+      assertThat(job.run("regionfs cache list --json")).contains("\"caches\"");
+      assertThat(job.run("sh -c 'regionfs prefetch 2>&1; true'"))
+          .contains(mount + " has no sealed or cached files");
+      assertThat(job.run("sh -c 'regionfs drain gpu01 2>&1; true'"))
+          .contains("no RegionFS is mounted");
       String page =
           """
           bash -c 'regionfs top --http 127.0.0.1:7480 >page & until grep -q Ctrl-C page; do kill -0 $! || exit; sleep 0.2; done

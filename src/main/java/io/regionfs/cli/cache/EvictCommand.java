@@ -1,9 +1,12 @@
 package io.regionfs.cli.cache;
 
 import io.regionfs.admin.ControlCommand;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
 
 /** Has hosts give up cached replicas. */
 @Command(
@@ -19,8 +22,14 @@ import picocli.CommandLine.Mixin;
 public final class EvictCommand implements Callable<Integer> {
   @Mixin private ReplicaArguments arguments = new ReplicaArguments();
 
+  @Parameters(
+      paramLabel = "PATH",
+      arity = "1..*",
+      description = "Sealed files, and directories with everything below them.")
+  private List<Path> paths = List.of();
+
   @Override
   public Integer call() {
-    return arguments.run(ControlCommand.EVICT, "evicted");
+    return arguments.run(ControlCommand.EVICT, paths, "evicted");
   }
 }

@@ -1,9 +1,14 @@
 package io.regionfs.cli.cache;
 
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.cli.lookup.ImpliedMount;
+import io.regionfs.cli.lookup.MountedPath;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
 
 /** Has hosts fetch cached replicas before programs need them. */
 @Command(
@@ -23,8 +28,17 @@ import picocli.CommandLine.Mixin;
 public final class PrefetchCommand implements Callable<Integer> {
   @Mixin private ReplicaArguments arguments = new ReplicaArguments();
 
+  @Parameters(
+      paramLabel = "PATH",
+      arity = "0..*",
+      description =
+          "Sealed files, and directories with everything below them. Of a whole mount, its sealed and cached files."
+              + ImpliedMount.DEFAULT)
+  private List<Path> paths = List.of();
+
   @Override
   public Integer call() {
-    return arguments.run(ControlCommand.PREFETCH, "loaded");
+    List<Path> wanted = paths.isEmpty() ? List.of(MountedPath.orOnlyMount(null)) : paths;
+    return arguments.run(ControlCommand.PREFETCH, wanted, "loaded");
   }
 }

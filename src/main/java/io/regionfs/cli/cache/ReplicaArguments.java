@@ -38,7 +38,6 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
 /** The arguments and the output that {@code prefetch} and {@code evict} share. */
@@ -58,19 +57,16 @@ final class ReplicaArguments {
 
   @Mixin private JsonOption json = new JsonOption();
 
-  @Parameters(
-      paramLabel = "PATH",
-      arity = "1..*",
-      description = "Sealed files, and directories with everything below them.")
-  private List<Path> paths = List.of();
-
   /** The output of {@code --json}. */
   record Results(List<ReplicaRun.Result> hosts, List<Blocked> blocked) implements Blocked.Report {}
 
   /**
    * @param done what has happened to the files that count, such as "evicted"
    */
-  int run(ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> command, String done) {
+  int run(
+      ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> command,
+      List<Path> paths,
+      String done) {
     List<Blocked> blocked = new ArrayList<>();
     List<Path> usable = BlockedArguments.usable(paths, blocked::add);
     // If all are blocked, the first is refused with its cause.
@@ -111,6 +107,10 @@ final class ReplicaArguments {
     Blocked.requireNone(blocked);
     if (files.isEmpty() && command.equals(ControlCommand.PREFETCH)) {
       links.requireSealedTarget();
+      if (MountTable.now().contains(found.get(0).path())) {
+        throw new CommandException(
+            found.get(0).path() + " has no sealed or cached files: run regionfs seal first");
+      }
     }
     return ExitCodes.DONE;
   }
@@ -167,15 +167,12 @@ final class ReplicaArguments {
       } else if (Stream.iterate(path.path(), Objects::nonNull, Path::getParent)
           .noneMatch(walked::contains)) {
         walked.add(path.path());
-        boolean hasNewFiles =
-            MountedPath.cacheAbove(path.path(), MountTable.now())
-                .filter(CacheDirectory::isWritable)
-                .isPresent();
+        boolean mixed = isMixed(path.path());
         path.tree()
             .forEachInode(
                 found -> {
                   FileMessages.Entry entry = found.entry();
-                  if (entry.isFile() && !(hasNewFiles && isUnsealed(entry, found.shownPath()))) {
+                  if (entry.isFile() && !(mixed && isUnsealed(entry, found.shownPath()))) {
                     String inMount = checked ? top + found.path().substring(prefix) : "";
                     add.accept(
                         new ReplicaRun.File(
@@ -195,6 +192,13 @@ final class ReplicaArguments {
       }
     }
     return List.copyOf(files.values());
+  }
+
+  /** Whether a tree is expected to have files that are not sealed, which are then left out. */
+  private static boolean isMixed(Path directory) {
+    MountTable mounts = MountTable.now();
+    return mounts.contains(directory)
+        || MountedPath.cacheAbove(directory, mounts).filter(CacheDirectory::isWritable).isPresent();
   }
 
   /** The files of an origin have no home, and no attribute of a seal. */

@@ -5,6 +5,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.cli.lookup.BlockedArguments;
+import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
@@ -44,7 +45,8 @@ public final class CheckCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "PATH",
       arity = "0..*",
-      description = "Files or directory trees. Default: the only mount.")
+      description =
+          "Files or directory trees." + ImpliedMount.DEFAULT + " With --repair, the only mount.")
   private List<Path> paths = List.of();
 
   private long files;

@@ -9,6 +9,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.TreeWalk;
+import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
@@ -72,7 +73,7 @@ public final class DuCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "The directory to add up. Default: the only mount.")
+      description = "The directory to add up." + ImpliedMount.DEFAULT)
   private @Nullable Path directory;
 
   /**

@@ -5,6 +5,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.TreeWalk;
 import io.regionfs.admin.UnreadableFiles;
 import io.regionfs.cli.lookup.BlockedArguments;
+import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
@@ -77,7 +78,7 @@ public final class FindCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "Where to look. Default: the only mount.")
+      description = "Where to look." + ImpliedMount.DEFAULT)
   private @Nullable Path directory;
 
   private final boolean terminal = Processes.isOutputTerminal();

@@ -18,7 +18,7 @@ public final class MountQuestion {
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "A mount, or a path in it. Default: the only mount.")
+      description = "A mount, or a path in it." + ImpliedMount.DEFAULT)
   private @Nullable Path directory;
 
   /**

@@ -6,6 +6,7 @@ import static io.regionfs.cli.output.Table.text;
 import io.regionfs.admin.Json;
 import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.auth.Refusal;
+import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.Screen;
 import io.regionfs.cli.output.Table;
@@ -52,7 +53,10 @@ final class MetaStatusCommand implements Callable<Integer> {
   @Option(names = "--json", description = "Print one JSON object.")
   private boolean json;
 
-  @Parameters(paramLabel = "DIR", arity = "0..1", description = ReplicaAccess.MOUNT)
+  @Parameters(
+      paramLabel = "DIR",
+      arity = "0..1",
+      description = "A mount of the cluster; its secret is used." + ImpliedMount.DEFAULT)
   private @Nullable Path directory;
 
   @Override

@@ -5,6 +5,7 @@ import io.regionfs.admin.Json;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.Program;
 import io.regionfs.cli.lookup.ChosenMount;
+import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
@@ -41,7 +42,7 @@ public final class StatusCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "A mount, or a path in it. Default: the only mount; several are listed.")
+      description = "A mount, or a path in it." + ImpliedMount.DEFAULT + " Several are listed.")
   private @Nullable Path directory;
 
   @Override

@@ -5,6 +5,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
 import io.regionfs.cli.lookup.ChosenMount;
+import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.Screen;
 import io.regionfs.client.Addresses;
@@ -96,7 +97,7 @@ public final class TopCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "A mount, or a path in it. Default: the only mount.")
+      description = "A mount, or a path in it." + ImpliedMount.DEFAULT)
   private @Nullable Path directory;
 
   @Override
