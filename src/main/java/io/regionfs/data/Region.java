@@ -301,6 +301,12 @@ public interface Region extends AutoCloseable {
   default void prepareToFill() {}
 
   /**
+   * When no host had room for an {@link #overwrite}, the next ones ask only the file's own hosts
+   * for a moment. This ends that moment.
+   */
+  default void seekRoomAgain() {}
+
+  /**
    * Whether the region was direct at the last operation. Programs at the home may then change bytes
    * through mappings without any change in {@link #stat}. Always false if the home is this host.
    */

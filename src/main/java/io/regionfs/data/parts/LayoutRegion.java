@@ -55,6 +55,8 @@ public final class LayoutRegion implements Region {
   /** When the file was opened or last appended to, by {@code Environment.nanos}. */
   private volatile long homeSeenAt;
 
+  private final FailedSearches failedSearches;
+
   private record View(Layout layout, Region region) {}
 
   /** {@link #close} closes the region. */
@@ -63,6 +65,7 @@ public final class LayoutRegion implements Region {
     this.regions = regions;
     this.growing = regions.environment().newLock();
     this.reopening = regions.environment().newLock();
+    this.failedSearches = new FailedSearches(regions.environment()::nanos);
     this.view = new View(layout, region);
     this.homeSeenAt = regions.environment().nanos();
   }
@@ -77,6 +80,14 @@ public final class LayoutRegion implements Region {
    * @param length for how many bytes
    */
   private <T> T follow(long offset, long length, Function<Region, T> operation) {
+    return follow(offset, length, false, operation);
+  }
+
+  /**
+   * @param writesBack whether it is one of many, whose program waits for them all
+   */
+  private <T> T follow(
+      long offset, long length, boolean writesBack, Function<Region, T> operation) {
     Retry retry = null;
     Growth growth = null;
     View at = view;
@@ -104,7 +115,7 @@ public final class LayoutRegion implements Region {
       if (failed.failure().errno() == Errno.ENOSPC && length > 0) {
         growth = growth != null ? growth : new Growth(inode, regions, offset, length);
         try {
-          next = makeRoom(growth, tried, failed);
+          next = makeRoom(growth, tried, failed, writesBack);
           continue;
         } catch (PartFailure outage) {
           failed = outage;
@@ -115,7 +126,8 @@ public final class LayoutRegion implements Region {
     }
   }
 
-  private @Nullable Layout makeRoom(Growth growth, Layout tried, PartFailure full) {
+  private @Nullable Layout makeRoom(
+      Growth growth, Layout tried, PartFailure full, boolean writesBack) {
     try {
       growing.lockInterruptibly();
     } catch (InterruptedException e) {
@@ -123,7 +135,9 @@ public final class LayoutRegion implements Region {
           Errno.EINTR, "interrupted while file " + inode + " waits for memory", e);
     }
     try {
-      return growth.makeRoom(tried, full);
+      return writesBack
+          ? failedSearches.searchUnlessFailed(tried, full, () -> growth.makeRoom(tried, full))
+          : growth.makeRoom(tried, full);
     } finally {
       growing.unlock();
     }
@@ -195,7 +209,17 @@ public final class LayoutRegion implements Region {
 
   @Override
   public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
-    run(offset, changed.last(), region -> region.overwrite(offset, source, position, changed));
+    Function<Region, Boolean> overwrite =
+        region -> {
+          region.overwrite(offset, source, position, changed);
+          return true;
+        };
+    Boolean unused = follow(offset, changed.last(), true, overwrite);
+  }
+
+  @Override
+  public void seekRoomAgain() {
+    failedSearches.forget();
   }
 
   @Override
