@@ -147,6 +147,7 @@ public interface Regions extends AutoCloseable {
    * Tells another host that files of which it is the home are open here. For the next seconds it
    * writes back what its programs store into their mappings.
    *
+   * @param files none, while opening: the host writes back all its mappings once
    * @param opening whether to wait until the earlier stores are written back. Otherwise the call is
    *     made only once, and may be lost
    */

@@ -12,6 +12,7 @@ public interface MappedFiles {
   /**
    * Another host has these files open. Does not wait.
    *
+   * @param files none, while opening: all that are mapped here
    * @param opening whether the result completes only when earlier stores are written back
    */
   CompletableFuture<Void> onBorrowed(List<InodeId> files, boolean opening);

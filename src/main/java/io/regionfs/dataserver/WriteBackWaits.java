@@ -16,7 +16,7 @@ import java.util.function.Supplier;
 final class WriteBackWaits {
   private static final Duration HELD = Duration.ofMillis(250);
 
-  /** Longer than an open waits for a write-back. */
+  /** From the end of a write-back, for the last repetition of its call. */
   private static final Duration REMEMBERED = Duration.ofMinutes(1);
 
   private final Environment environment;
@@ -51,8 +51,12 @@ final class WriteBackWaits {
         .whenComplete(
             (done, failure) -> {
               if (failure != null && slow.putIfAbsent(ticket, writeBack) == null) {
-                var unused = environment.schedule(REMEMBERED, () -> slow.keySet().remove(ticket));
+                var unused = writeBack.whenComplete((ended, failed) -> forgetLater(ticket));
               }
             });
+  }
+
+  private void forgetLater(long ticket) {
+    var unused = environment.schedule(REMEMBERED, () -> slow.keySet().remove(ticket));
   }
 }

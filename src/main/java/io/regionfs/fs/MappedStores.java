@@ -65,6 +65,9 @@ final class MappedStores implements AutoCloseable {
 
   /** See {@link RegionFileSystem#onBorrowed}. */
   CompletableFuture<Void> onBorrowed(List<InodeId> files, boolean opening) {
+    if (files.isEmpty() && opening) {
+      return writeBackAll();
+    }
     List<CompletableFuture<?>> awaited = new ArrayList<>();
     for (InodeId file : files) {
       InodePages pages = inodes.pages(file);
@@ -77,6 +80,16 @@ final class MappedStores implements AutoCloseable {
       }
     }
     return CompletableFuture.allOf(awaited.toArray(CompletableFuture<?>[]::new));
+  }
+
+  /** Completes when each earlier store of this host is in its file, or has marked it. */
+  CompletableFuture<Void> writeBackAll() {
+    CompletableFuture<?>[] written =
+        inodes.dirtyPages().stream()
+            .map(pages -> CompletableFuture.runAsync(() -> kernel.writeBack(pages), workers))
+            .toArray(CompletableFuture<?>[]::new);
+    return CompletableFuture.allOf(written)
+        .thenRunAsync(inodes.lostStores()::commitPending, workers);
   }
 
   /** No lock defers its write-back after the first call, so further calls share that call's. */

@@ -87,6 +87,11 @@ public interface OpenFile extends AutoCloseable {
     write(offset, source, position, length, false);
   }
 
+  /** Whether {@link #fsync} reports a failure of {@link #writePages}, also after a restart. */
+  default boolean remembersLostStores() {
+    return false;
+  }
+
   /**
    * Follows a {@link #write} whose bytes the kernel has also put into its pages. Later stores
    * through mappings are compared with these bytes.

@@ -20,6 +20,7 @@ import io.regionfs.restart.LockRecords;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +47,12 @@ final class RegionFile implements OpenFile {
   private final ExportedFiles.@Nullable Writer writer;
 
   /** The failed write-back that precedes this open or its last sync. */
+  private volatile @Nullable FsException syncedFailure;
+
+  /** Whether a sync has looked for the failures before this open, and on other hosts. */
+  private volatile boolean wasSynced;
+
+  /** The failed write-back that no close reports. */
   private volatile @Nullable FsException knownFailure;
 
   /**
@@ -75,6 +82,7 @@ final class RegionFile implements OpenFile {
     this.locks = locks;
     this.keepsPages = keepsPages;
     this.knownFailure = flags.write() ? hold.inode().pages().lastFailure() : null;
+    this.syncedFailure = knownFailure;
     if (flags.read() && flags.write()) {
       hold.inode().room().onOpenedToReadAndWrite();
     }
@@ -234,9 +242,23 @@ final class RegionFile implements OpenFile {
       }
     } catch (FsException e) {
       FsException why = explained(e);
-      hold.inode().pages().onStoresRefused(why);
+      onStoresLost(why);
       throw why;
+    } catch (RuntimeException e) {
+      onStoresLost(new FsException(Errno.EIO, "a write-back has failed", e));
+      throw e;
     }
+  }
+
+  /** In this order: the sync that reports the failure has to find its mark. */
+  private void onStoresLost(FsException why) {
+    hold.lostStores().mark(hold.inode().id(), why);
+    hold.inode().pages().onStoresRefused(why);
+  }
+
+  @Override
+  public boolean remembersLostStores() {
+    return !hold.lostStores().isPending(hold.inode().id());
   }
 
   @Override
@@ -345,7 +367,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void fsync(boolean dataOnly) {
-    knownFailure = hold.inode().pages().lastFailure(); // the kernel has failed an earlier fsync
+    reportLostStores();
     locks.requireKept();
     Region region = regionIfWritten();
     if (region == null) {
@@ -355,6 +377,28 @@ final class RegionFile implements OpenFile {
       region.stat();
     } catch (FsException e) {
       throw explained(e);
+    }
+  }
+
+  /** Throws once for each failed write-back here, and for a mark that this open finds. */
+  private void reportLostStores() {
+    FsException last = hold.inode().pages().lastFailure();
+    FsException untold = flags.write() && !Objects.equals(last, syncedFailure) ? last : null;
+    if (untold == null && !(flags.write() && wasSynced)) {
+      untold = hold.lostStores().find(hold.inode().id());
+    }
+    syncedFailure = last;
+    wasSynced = true;
+    if (untold == null || !untold.isLackOfRoom()) {
+      knownFailure = last; // stores without room have left the mapping, which fails a close too
+    }
+    if (untold != null) {
+      hold.lostStores().clear(hold.inode().id());
+      Region attached = hold.inode().isAttached() ? regionIfWritten() : null;
+      if (attached != null) {
+        attached.seekRoomAgain(); // the program may make room, and store again
+      }
+      throw untold;
     }
   }
 

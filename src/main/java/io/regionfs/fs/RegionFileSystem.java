@@ -139,7 +139,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
             new HomeAttribute(metadata, regions, self, homes),
             regions,
             emptyFiles,
-            this::refresh);
+            this::refresh,
+            new ClusterWriteBack(environment, metadata, regions, self, stores));
     this.placement = new Placement(metadata, homes);
     this.prefetched = new PrefetchBuffer(environment);
     this.smallFiles = new SmallFiles(environment, metadata, regions, self, prefetched);

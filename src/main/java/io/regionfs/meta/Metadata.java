@@ -92,6 +92,12 @@ public interface Metadata extends AutoCloseable {
   /** The hidden attribute of every inode of a cache: an {@code OriginRecord}. */
   String ORIGIN = "regionfs.origin";
 
+  /**
+   * The attribute of a file that lacks stores into its mappings, of which no program was told. Its
+   * value is the name of the error.
+   */
+  String LOST_STORES = "regionfs.lost_stores";
+
   /** ENOENT, ENOTDIR. */
   Attributes lookup(InodeId parent, Name name);
 
@@ -267,6 +273,9 @@ public interface Metadata extends AutoCloseable {
   byte[] xattr(InodeId inode, byte[] name);
 
   List<byte[]> xattrNames(InodeId inode);
+
+  /** False if the service knows that no file has {@link #LOST_STORES}. */
+  boolean mayHaveLostStores();
 
   /**
    * Sets an extended attribute. Flags: XATTR_CREATE 1 (EEXIST), XATTR_REPLACE 2 (ENODATA), {@link

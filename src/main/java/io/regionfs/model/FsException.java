@@ -50,6 +50,11 @@ public class FsException extends RuntimeException {
     return errno == Errno.EINTR || errno == Errno.ETIMEDOUT || errno == Errno.EIO;
   }
 
+  /** Whether the memory or a quota is full. */
+  public boolean isLackOfRoom() {
+    return errno == Errno.ENOSPC || errno == Errno.EDQUOT;
+  }
+
   /** The message without the error number. */
   public String detail() {
     return detail;

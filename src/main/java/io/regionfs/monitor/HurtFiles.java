@@ -11,6 +11,7 @@ import io.regionfs.proto.Activity;
 import io.regionfs.proto.FileGroup;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FileLayout;
+import io.regionfs.proto.LostStoreFiles;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +34,7 @@ public final class HurtFiles {
   private final Map<Integer, Long> onlyAt = new HashMap<>();
   private final List<Integer> absentWithDirectories;
   private final Map<Integer, Integer> releaseSeconds;
+  private final LostStoreFiles lostStores;
 
   /** The files of one health that are reported under one host. */
   private record Share(FileHealth health, int host) {}
@@ -48,6 +50,7 @@ public final class HurtFiles {
   HurtFiles(List<ClusterActivity.Host> hosts, FileGroups groups) {
     absentWithDirectories = groups.getAbsentWithDirectoriesList();
     releaseSeconds = groups.getReleaseSecondsMap();
+    lostStores = groups.getLostStores();
     Map<Integer, Long> uncopied = new HashMap<>();
     for (ClusterActivity.Host host : hosts) {
       Activity activity = host.activity();
@@ -126,6 +129,10 @@ public final class HurtFiles {
    */
   public long onlyAt(NodeId host) {
     return onlyAt.getOrDefault(host.value(), 0L);
+  }
+
+  LostStoreFiles lostStores() {
+    return lostStores;
   }
 
   boolean hasAbsentHolders() {

@@ -1,5 +1,6 @@
 package io.regionfs.monitor;
 
+import com.google.protobuf.ByteString;
 import io.regionfs.admin.Deployment;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.NodeStatus.Trouble;
@@ -10,12 +11,14 @@ import io.regionfs.model.FileHealth;
 import io.regionfs.model.Sizes;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.proto.Activity;
+import io.regionfs.proto.LostStoreFiles;
 import io.regionfs.proto.PersistedDirectory;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +31,7 @@ public record Troubles(Deployment deployment) {
 
   private static final String ORIGIN = "the origin ";
   private static final String PERSIST = "does not persist ";
+  private static final String LOST_STORES = "stores into mappings were lost, and are missing in ";
 
   /**
    * @param files null if the metadata service has not counted them
@@ -65,12 +69,27 @@ public record Troubles(Deployment deployment) {
       }
     }
     addOrigins(hosts, found);
+    if (files != null && files.lostStores().getCount() > 0) {
+      found.add(lostStores(files.lostStores()));
+    }
     return found;
   }
 
-  /** Whether it has the path of an origin or a target, which not every user may see. */
+  /** Whether it has the path of an origin, a target or a file, which not every user may see. */
   public static boolean namesPath(Trouble trouble) {
-    return trouble.text().startsWith(ORIGIN) || trouble.text().startsWith(PERSIST);
+    return Stream.of(ORIGIN, PERSIST, LOST_STORES).anyMatch(trouble.text()::startsWith);
+  }
+
+  private static Trouble lostStores(LostStoreFiles files) {
+    List<String> paths = files.getPathsList().stream().map(ByteString::toStringUtf8).toList();
+    String some = paths.size() < files.getCount() ? ", such as " : ": ";
+    return Trouble.of(
+        "",
+        LOST_STORES
+            + Counts.files(files.getCount())
+            + (paths.isEmpty() ? "" : some + String.join(", ", paths)),
+        Remedy.of(
+            "make room, and write each file anew or remove it; 'sync FILE' accepts one as it is"));
   }
 
   /** All hosts wait for a hung origin, so it is named once. */

@@ -585,6 +585,11 @@ public final class OpenInode {
     return Objects.requireNonNull(pages.get());
   }
 
+  /** As {@link InodePages#mayBeDirty}. Needs no lock. */
+  boolean mayBeDirty() {
+    return pages.get() != null && pages().mayBeDirty();
+  }
+
   /** ESTALE if the inode was lost with a lease, or has ended. */
   public void requireUsable() {
     region.requireUsable();

@@ -48,6 +48,7 @@ public final class OpenInodes implements AutoCloseable {
   private final SurvivingOpens survivors;
   private final boolean accessTimes;
   private final UnreportedReads reads;
+  private final LostStoreMarks lostStores;
   private volatile boolean closed;
 
   /**
@@ -71,6 +72,7 @@ public final class OpenInodes implements AutoCloseable {
         new CloseQueue(environment, metadata, regions, policy.self(), this::removeIfUnused);
     this.deferred = new DeferredCloses(environment, metadata, closeQueue, policy.self());
     this.reads = new UnreportedReads(environment, metadata, closeQueue::later);
+    this.lostStores = new LostStoreMarks(metadata, closeQueue::later);
   }
 
   /** Opens a file. EISDIR or ELOOP if the inode is not a file. */
@@ -108,6 +110,9 @@ public final class OpenInodes implements AutoCloseable {
     try {
       hold.inode().privileges().kill(kill, caller);
       hold.inode().region().truncate(size);
+      if (size == 0) { // any other size may keep a place of lost stores
+        lostStores.clear(id);
+      }
     } catch (RuntimeException e) {
       hold.closeAfter(e);
       throw e;
@@ -364,6 +369,15 @@ public final class OpenInodes implements AutoCloseable {
     closeQueue.drop(removal, before);
   }
 
+  public LostStoreMarks lostStores() {
+    return lostStores;
+  }
+
+  /** The pages of the files that may have stores which the kernel has not written back. */
+  public List<InodePages> dirtyPages() {
+    return table.values().stream().filter(OpenInode::mayBeDirty).map(OpenInode::pages).toList();
+  }
+
   public DeferredCloses deferredCloses() {
     return deferred;
   }
@@ -504,6 +518,10 @@ public final class OpenInodes implements AutoCloseable {
 
     public OpenInode inode() {
       return inode;
+    }
+
+    public LostStoreMarks lostStores() {
+      return lostStores;
     }
 
     /** The open is for reading too, so a program can map the file through it. */

@@ -452,9 +452,7 @@ public final class InodePages {
 
   /** A write-back has failed. Its pages differ from the file, although their twins do not. */
   public void onStoresRefused(FsException why) {
-    if (why.errno() == Errno.ENOSPC || why.errno() == Errno.EDQUOT) {
-      lastFailure = why; // after the others, the file or its lock is lost, which later calls report
-    }
+    lastFailure = why;
     refusedAt.accumulateAndGet(time.get(), Math::max);
   }
 

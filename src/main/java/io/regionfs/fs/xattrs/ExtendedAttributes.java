@@ -26,6 +26,7 @@ import java.util.function.Consumer;
  *   <li>The node itself answers for names that begin with {@code regionfs.} or {@code
  *       user.regionfs.}. They are not listed.
  *   <li>Reading or setting {@code regionfs.refresh} brings the mappings of the file up to date.
+ *   <li>Reading {@code regionfs.write_back} writes back the mappings of all files on all hosts.
  * </ul>
  */
 public final class ExtendedAttributes {
@@ -40,6 +41,8 @@ public final class ExtendedAttributes {
   private static final String VERSION = "regionfs.version";
   private static final String HOSTS = "regionfs.hosts";
   private static final String REFRESH = "regionfs.refresh";
+  private static final String WRITE_BACK = "regionfs.write_back";
+  private static final byte[] LOST_STORES = Metadata.LOST_STORES.getBytes(StandardCharsets.UTF_8);
   private static final String LIFETIME = "regionfs.lifetime";
   private static final String EXPORTER = "regionfs.exporter";
   private static final byte[] CACHE = Metadata.CACHE.getBytes(StandardCharsets.UTF_8);
@@ -50,6 +53,7 @@ public final class ExtendedAttributes {
   private final NodeId self;
   private final FsOptions options;
   private final Consumer<InodeId> refresh;
+  private final Runnable writeBack;
   private final ExportAttributes exports;
   private final HomeAttribute homes;
   private final ReplicasAttribute replicas;
@@ -59,6 +63,7 @@ public final class ExtendedAttributes {
 
   /**
    * @param refresh brings the mappings of a file up to date
+   * @param writeBack writes back the mappings of all hosts
    */
   public ExtendedAttributes(
       Metadata metadata,
@@ -69,7 +74,9 @@ public final class ExtendedAttributes {
       HomeAttribute homes,
       Regions regions,
       EmptyFiles emptyFiles,
-      Consumer<InodeId> refresh) {
+      Consumer<InodeId> refresh,
+      Runnable writeBack) {
+    this.writeBack = writeBack;
     this.exports = exports;
     this.seals = seals;
     this.homes = homes;
@@ -104,12 +111,28 @@ public final class ExtendedAttributes {
         refresh.accept(inode);
         yield new byte[0];
       }
+      case WRITE_BACK -> {
+        writeBack.run();
+        yield new byte[0];
+      }
+      case Metadata.LOST_STORES -> lostStores(inode);
       case SELINUX -> label(inode, name);
       default -> {
         requireStored(text);
         yield metadata.xattr(inode, name);
       }
     };
+  }
+
+  /** A file's mark. A directory has an empty one while any file of the cluster may be marked. */
+  private byte[] lostStores(InodeId inode) {
+    if (metadata.attributes(inode).type() != FileType.DIRECTORY) {
+      return metadata.xattr(inode, LOST_STORES);
+    }
+    if (!metadata.mayHaveLostStores()) {
+      throw new FsException(Errno.ENODATA, "no file has lost stores");
+    }
+    return new byte[0];
   }
 
   /** Empty during a write session, which lasts as long as any descriptor or mapping can write. */

@@ -451,10 +451,13 @@ final class FileHandlers implements AutoCloseable {
     } catch (FsException e) {
       opened.onChanged(); // reads must not find the refused bytes in the pages
       // After other failures the pages stay, because they may not be fetched again.
-      if (e.errno() == Errno.ENOSPC || e.errno() == Errno.EDQUOT) {
+      if (e.isLackOfRoom()) {
         refusedPages.execute(() -> opened.file.dropPages(offset, length));
       }
-      throw e;
+      // The kernel would report the error without a request, so the node would not know to whom.
+      if (!opened.file.remembersLostStores()) {
+        throw e;
+      }
     }
   }
 

@@ -636,6 +636,13 @@ public final class MetadataClient implements Metadata {
     commands.send(change, file);
   }
 
+  @Override
+  public boolean mayHaveLostStores() {
+    FileGroups counts =
+        ask(Query.newBuilder().setFileCounts(FileCountsQuery.getDefaultInstance())).getFileGroups();
+    return !counts.hasLostStores() || counts.getLostStores().getCount() > 0;
+  }
+
   /** As {@link FileCountsQuery}. */
   public FileGroups fileCounts(List<NodeId> nodes) {
     FileCountsQuery.Builder query = FileCountsQuery.newBuilder().setWithCaches(true);

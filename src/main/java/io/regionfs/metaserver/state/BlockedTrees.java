@@ -55,7 +55,7 @@ final class BlockedTrees {
     return at != null && at.id == InodeId.ROOT.value();
   }
 
-  private static ByteString pathOf(Inode inode) {
+  static ByteString pathOf(Inode inode) {
     ByteString slash = ByteString.copyFromUtf8("/");
     ByteString path = ByteString.EMPTY;
     for (Inode at = inode; at != null && at.name != null; at = at.namedIn) {

@@ -407,7 +407,9 @@ public final class Namespace {
     try {
       return switch (query.getQueryCase()) {
         case DELEGATED_PART -> DelegatedRecords.answer(inodes, query.getDelegatedPart());
-        case FILE_COUNTS -> mutations.census().count(query.getFileCounts(), inodes, nodes);
+        case FILE_COUNTS ->
+            MarkedFiles.addTo(
+                mutations.census().count(query.getFileCounts(), inodes, nodes), inodes);
         case CACHES_AFTER -> caches.list(query.getCachesAfter());
         case BLOCKED_PATHS -> BlockedTrees.list(inodes, nodes);
         case FILES_AT -> FileCensus.list(query.getFilesAt(), inodes);

@@ -2,6 +2,7 @@ package io.regionfs.metaserver.state.records;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Description.ChangedName;
+import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
@@ -28,6 +29,8 @@ public final class Inodes {
   /** Only attributes up to this size are shared. Larger ones are rarely equal in many inodes. */
   private static final int MAX_SHARED_BYTES = 1024;
 
+  private static final ByteString LOST_STORES = ByteString.copyFromUtf8(Metadata.LOST_STORES);
+
   private final MutationListener mutations;
   private final InodeTable table = new InodeTable();
   private final TreeMap<Integer, NavigableSet<Long>> deadByHome = new TreeMap<>();
@@ -40,6 +43,7 @@ public final class Inodes {
   private final Exports exports = new Exports();
   private final NavigableSet<Long> evicting = new TreeSet<>();
   private final TreeSet<Long> caches = new TreeSet<>();
+  private final NavigableSet<Long> withLostStores = new TreeSet<>();
 
   private final Quotas quotas = new Quotas();
   private final Delegations delegations = new Delegations(quotas.hosts());
@@ -73,6 +77,11 @@ public final class Inodes {
   /** The top directories of caches. Derived from their attributes. */
   public NavigableSet<Long> caches() {
     return caches;
+  }
+
+  /** The files with {@link Metadata#LOST_STORES}. Derived from their attributes. */
+  public NavigableSet<Long> withLostStores() {
+    return withLostStores;
   }
 
   public Delegations delegations() {
@@ -286,6 +295,11 @@ public final class Inodes {
     } else if (!caches.isEmpty()) {
       caches.remove(inode.id);
     }
+    if (xattrs.get(LOST_STORES) != null) {
+      withLostStores.add(inode.id);
+    } else if (!withLostStores.isEmpty()) {
+      withLostStores.remove(inode.id);
+    }
     if (xattrs.isEmpty()) {
       inode.xattrs = null;
     } else {
@@ -373,6 +387,7 @@ public final class Inodes {
     lockRights.remove(inode.id);
     evicting.remove(inode.id);
     caches.remove(inode.id);
+    withLostStores.remove(inode.id);
     delegations.remove(inode.id);
     quotas.removed(inode);
     layouts.remove(inode.layout());

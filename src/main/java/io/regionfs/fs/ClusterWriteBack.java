@@ -1,0 +1,58 @@
+package io.regionfs.fs;
+
+import io.regionfs.data.FanOut;
+import io.regionfs.data.Regions;
+import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
+import io.regionfs.threads.Environment;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+
+/**
+ * Has all hosts write back their mappings, before files are copied. Afterwards each earlier store
+ * is in its file, has marked it, or has ended with its host. Thread-safe.
+ */
+record ClusterWriteBack(
+    Environment environment, Metadata metadata, Regions regions, NodeId self, MappedStores here)
+    implements Runnable {
+
+  /** Waits for a silent host until its lease has ended. EINTR. */
+  @Override
+  public void run() {
+    List<Runnable> calls = new ArrayList<>(List.of(this::writeBackHere));
+    for (ClusterNode host : metadata.nodes()) {
+      if (host.isLender() && !host.id().equals(self)) {
+        calls.add(() -> writeBackAt(host.id()));
+      }
+    }
+    FanOut.run(environment, calls);
+  }
+
+  private void writeBackHere() {
+    CompletableFuture<Void> written = here.writeBackAll();
+    try {
+      environment.await(written);
+      written.getNow(null);
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while mappings were written back", e);
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof FsException failure ? failure : e;
+    }
+  }
+
+  private void writeBackAt(NodeId host) {
+    try {
+      regions.borrow(List.of(), host, true);
+    } catch (FsException e) {
+      if (e.errno() == Errno.EINTR
+          || metadata.nodes().stream().anyMatch(node -> node.id().equals(host) && node.alive())) {
+        throw e;
+      }
+    }
+  }
+}
