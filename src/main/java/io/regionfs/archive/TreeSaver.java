@@ -58,13 +58,15 @@ public final class TreeSaver implements AutoCloseable {
 
   private final StripedDirectories striped = new StripedDirectories();
 
+  private volatile boolean expectsLostStores;
+
   /**
    * @param file null: there are no more
    */
   private record Found(String name, @Nullable Future<Start> file) {}
 
   /** A file with its first bytes, which show whether it can be read at all. */
-  private record Start(SavedFile file, ByteBuffer first) {}
+  private record Start(SavedFile file, ByteBuffer first, boolean lacksStores) {}
 
   /**
    * @param directory its path
@@ -86,6 +88,8 @@ public final class TreeSaver implements AutoCloseable {
     if (path != null) {
       linked.put(FileIdentity.of(FilesAt.stat(path)), "");
     }
+    LostStores.writeBackAll(root);
+    expectsLostStores = LostStores.mayExist(root);
     finder.start();
     try {
       Found next = next();
@@ -129,7 +133,9 @@ public final class TreeSaver implements AutoCloseable {
   private Start start(String name) throws SystemCallException {
     SavedFile file = SavedFile.open(root, name);
     try {
-      return new Start(file, ByteBuffer.wrap(first(file)));
+      boolean lacksStores =
+          expectsLostStores && file.stat().isFile() && LostStores.isMarked(file.descriptor());
+      return new Start(file, ByteBuffer.wrap(first(file)), lacksStores);
     } catch (SystemCallException | RuntimeException e) {
       file.close();
       throw e;
@@ -163,6 +169,8 @@ public final class TreeSaver implements AutoCloseable {
       String earlier = linked.get(identity);
       if (file.stat().type() == FileStat.SOCKET) {
         progress.problem(name, "it is a socket, which only its program can make again");
+      } else if (start.lacksStores) {
+        progress.problem(name, "it is missing: " + LostStores.REASON);
       } else if (earlier == null) {
         write(file, start.first, writer);
         if (file.stat().links() > 1 && !file.stat().isDirectory()) {
