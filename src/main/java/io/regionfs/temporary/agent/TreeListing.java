@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.archive.LostStores;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
@@ -46,6 +47,8 @@ final class TreeListing {
   private final Queue<Link> symlinks = new ArrayDeque<>();
   private String failure = "";
   private int top = -1;
+  private boolean expectsLostStores;
+  private final List<String> withLostStores = new ArrayList<>();
 
   /**
    * @param root the name of the listed directory that has it
@@ -80,6 +83,7 @@ final class TreeListing {
     }
     top = FilesAt.openDirectory(NativeText.of(source.directory()));
     try {
+      expectsLostStores = source.lastCopy() && writeBackMappings();
       find(directory, ".");
       if (!source.lastCopy()) {
         return tree(Map.of(), List.of());
@@ -98,7 +102,20 @@ final class TreeListing {
     }
   }
 
+  /** Returns whether any file may have lost stores. A failure does not keep files from the copy. */
+  private boolean writeBackMappings() throws SystemCallException {
+    try {
+      LostStores.writeBackAll(top);
+    } catch (IOException e) {
+      failure = "" + e.getMessage();
+    }
+    return LostStores.mayExist(top);
+  }
+
   private AgentCall.Tree tree(Map<String, String> links, List<String> remarks) {
+    if (!withLostStores.isEmpty()) {
+      failure = (failure.isEmpty() ? "" : failure + "; ") + LostStores.text(withLostStores);
+    }
     return new AgentCall.Tree(
         List.copyOf(files.values()),
         directories,
@@ -198,6 +215,10 @@ final class TreeListing {
       if (source.lastCopy() && (bytes == 0 || lacksBlocks)) {
         readFirstByte(name);
       }
+      if (expectsLostStores && lacksStores(name)) {
+        withLostStores.add(NativeText.of(source.directory()) + name.substring(1));
+        return; // the target may have a whole one
+      }
       put(key, name, bytes, bytes > 0 && lacksBlocks && !isOneHole(name), stamp);
     } catch (SystemCallException e) {
       failure = "cannot read %s: %s".formatted(shown(name), e.getMessage());
@@ -223,6 +244,16 @@ final class TreeListing {
       return FilesAt.xattr(top, name, attribute);
     } catch (SystemCallException e) {
       return null; // copying it fails, too, and says why
+    }
+  }
+
+  /** The name may lead through a link, so the mark is read from the open file. */
+  private boolean lacksStores(String name) throws SystemCallException {
+    int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
+    try {
+      return LostStores.isMarked(file);
+    } finally {
+      LibC.INSTANCE.close(file);
     }
   }
 
