@@ -54,6 +54,26 @@ class RunEndIT {
   }
 
   @Test
+  void aMappedArrayBeyondTheMemoryFailsTheRunAndReplacesNoResult() throws Exception {
+    String script =
+        """
+        cat >fill.py <<'END'
+        import mmap, os
+        file = os.open("/tmp/m/array", os.O_RDWR | os.O_CREAT)
+        os.ftruncate(file, 64 << 20)
+        mmap.mmap(file, 0)[::4096] = b"x" * 16384
+        open("/tmp/m/empty", "w")
+        END
+        mkdir out; echo whole >out/array
+        job() { regionfs run /tmp/m --hosts gpu01 --memory 32M -o nopassthrough "$@" -- python3 fill.py 2>&1 | grep -c '/tmp/m/array is incomplete'; echo ${PIPESTATUS[0]}; }
+        job; job --stage-out out; cat out/array; ls out; regionfs down /tmp/m --hosts gpu01 >&2""";
+    try (SshHosts hosts = new SshHosts(1)) {
+      Shell.Result result = hosts.on("gpu01", script);
+      assertThat(result.out()).as(result.err()).isEqualTo("1\n1\n1\n1\nwhole\narray\nempty\n");
+    }
+  }
+
+  @Test
   void theCommandOutlivesOneOfThreeReplicasAndIsEndedWithTheSecond() throws Exception {
     String script =
         """

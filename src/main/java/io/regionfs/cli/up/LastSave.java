@@ -40,8 +40,7 @@ record LastSave(
     }
     if (stageOut().isEmpty() && persisted.isEmpty()) {
       jobEnd.onFinishing(true);
-      reportUsers();
-      return true;
+      return checkUnsavedFiles();
     }
     // In a batch job, a signal warns that time is short. Nobody could repeat the stage-out then.
     jobEnd.onFinishing(!isInJob || Processes.isInputTerminal());
@@ -70,12 +69,35 @@ record LastSave(
     return false;
   }
 
-  private void reportUsers() {
+  private boolean checkUnsavedFiles() {
     try {
       agents.reportUsers(cluster.plan().hosts());
+      return checkStores(cluster.plan().hosts());
     } catch (InterruptedException e) {
-      return; // the command's exit code counts
+      return true; // the command's exit code counts
     }
+  }
+
+  /**
+   * Names the files that have lost stores, and returns false if there are any. The command may have
+   * computed with their zeros, so this matters also for files that nobody saves.
+   */
+  private boolean checkStores(List<String> hosts) throws InterruptedException {
+    for (String host : hosts) { // any mount knows of all files
+      AgentCall.Text reply =
+          agents
+              .each(
+                  "checking mappings", List.of(host), AgentCall.LOST_STORES, any -> Agents.NOTHING)
+              .replies()
+              .get(host);
+      if (reply != null) {
+        if (!reply.text().isEmpty()) {
+          say(reply.text());
+        }
+        return reply.text().isEmpty();
+      }
+    }
+    return true; // no mount is left, which has been reported
   }
 
   /**
@@ -91,6 +113,7 @@ record LastSave(
       List<String> mounted = List.copyOf(kept.replies().keySet());
       save(mounted);
       saved = true;
+      boolean hasAllStores = checkStores(mounted);
       summary.awaitCounts();
       service.close();
       Agents.Results<AgentCall.Empty> removed =
@@ -101,7 +124,7 @@ record LastSave(
       List<String> reached = new ArrayList<>(mounted);
       reached.addAll(agents.open(kept.failures().keySet()).replies().keySet());
       StageOut.checkMountPoints(agents, plan, reached);
-      return true;
+      return hasAllStores;
     } catch (CommandException | IOException e) {
       say("" + e.getMessage());
     } catch (InterruptedException e) {

@@ -175,6 +175,7 @@ public final class Agent {
     answer(AgentCall.INPUT, none -> work.input());
     answer(AgentCall.USERS, none -> new AgentCall.Text(mount().users()));
     answer(AgentCall.WRITERS, none -> new AgentCall.Text(mount().writers()));
+    answer(AgentCall.LOST_STORES, none -> new AgentCall.Text(mount().lostStores()));
     answer(AgentCall.STRAYS, none -> new AgentCall.Text(mount().strays()));
     perform(AgentCall.FREEZE, none -> share().freeze());
     answer(AgentCall.SELECT, request -> whileMounted(changes::select, request));

@@ -159,6 +159,10 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Empty, Text> WRITERS =
       new AgentCall<>("writers", Empty.class, Text.class, SHORT);
 
+  /** Names the files of the mount that have lost stores: a line for the user, or empty. */
+  public static final AgentCall<Empty, Text> LOST_STORES =
+      new AgentCall<>("lost-stores", Empty.class, Text.class, LONG);
+
   /**
    * Names the files in a mount point without a mount. The reply is a line for the user, or empty.
    */

@@ -1,6 +1,11 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.archive.Exclusions;
+import io.regionfs.archive.LostStores;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.posix.mounts.MountUsers;
@@ -78,6 +83,25 @@ record MountProbe(Path mountPoint) {
             .formatted(mountPoint, MountUsers.text(writers));
       }
       TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
+    }
+  }
+
+  /** A line for the user; empty: no file has lost stores into its mappings. */
+  String lostStores() throws IOException {
+    checkMounted();
+    String top = NativeText.of(mountPoint);
+    int root = FilesAt.openDirectory(top);
+    try {
+      LostStores.writeBackAll(root);
+      List<String> names = LostStores.below(root, Exclusions.NONE);
+      return names.isEmpty()
+          ? ""
+          : LostStores.text(names.stream().map(name -> top + "/" + name).toList());
+    } catch (IOException e) {
+      checkMounted();
+      return "whether stores into mappings were lost is not known: " + e.getMessage();
+    } finally {
+      LibC.INSTANCE.close(root);
     }
   }
 
