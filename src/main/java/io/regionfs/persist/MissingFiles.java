@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toSet;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
 import io.regionfs.archive.FileNames;
+import io.regionfs.archive.LostStores;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.archive.snapshot.LostFileException;
@@ -32,6 +33,9 @@ final class MissingFiles {
   private final Set<String> blocked = ConcurrentHashMap.newKeySet();
   private final Map<String, FileChangedException> busy = new HashMap<>();
 
+  /** The files that have lost stores into their mappings. */
+  private List<String> incomplete = List.of();
+
   /** The names that show no attributes or entries, as a dead host's directories do for a while. */
   Set<String> blocked() {
     return Set.copyOf(blocked);
@@ -57,6 +61,33 @@ final class MissingFiles {
             blocked.add(file.name());
           }
         });
+  }
+
+  /** Finds the files that have lost stores. Returns whether one is new. */
+  boolean findIncomplete(int root, Exclusions excluded) throws IOException {
+    Set<String> earlier = Set.copyOf(incomplete);
+    incomplete = LostStores.below(root, excluded);
+    return !earlier.containsAll(incomplete);
+  }
+
+  /**
+   * Throws unless the job has left these files behind, as with an earlier checkpoint. One that it
+   * writes or has overwritten belongs to its present state, where no older copy can stand in.
+   */
+  void requireIncompleteLeftBehind(int root, Manifest last) throws IOException {
+    for (String name : incomplete) {
+      if (last.entries().stream().anyMatch(entry -> entry.name().equals(name))
+          || FileStatus.of(root, name).filter(FileStatus::isWritten).isPresent()) {
+        throw failure(name);
+      }
+    }
+  }
+
+  /** Unlike the loss of a host, this is a failure of the job, which a requeue would repeat. */
+  void requireNoneIncomplete() throws IOException {
+    if (!incomplete.isEmpty()) {
+      throw new IOException(LostStores.text(incomplete));
+    }
   }
 
   boolean hasLost() {
@@ -92,6 +123,7 @@ final class MissingFiles {
   Map<String, Instant> since() {
     Map<String, Instant> all = new TreeMap<>(lost);
     busy.keySet().forEach(name -> all.put(name, Instant.MAX));
+    incomplete.forEach(name -> all.put(name, Instant.MAX));
     return all;
   }
 
@@ -107,6 +139,9 @@ final class MissingFiles {
   }
 
   IOException failure(String name) {
+    if (incomplete.contains(name)) {
+      return new IOException(LostStores.text(incomplete));
+    }
     return Objects.requireNonNullElse(busy.get(name), new LostFileException(name));
   }
 

@@ -3,6 +3,7 @@ package io.regionfs.persist;
 import io.regionfs.archive.EvictionAttributes;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
+import io.regionfs.archive.LostStores;
 import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.snapshot.Digest;
@@ -166,6 +167,7 @@ public final class Persister implements AutoCloseable {
       try (Lineage lineage = new Lineage(directory)) {
         requireMayContinue(base, lineage);
         Outcome outcome = pass(base, lineage, sent);
+        missing.requireNoneIncomplete();
         missing.warn(outcome.manifest, sent);
         expectsLosses = missing.hasLost();
         return outcome;
@@ -314,6 +316,9 @@ public final class Persister implements AutoCloseable {
     if (expectsLosses || missing.hasLost()) {
       missing.probe(root, options.excluded, digests.keySet(), workers);
     }
+    LostStores.writeBackAll(root);
+    boolean unused = missing.findIncomplete(root, options.excluded);
+    missing.requireIncompleteLeftBehind(root, trusted.orElse(Manifest.NONE));
     Set<String> absent = missing.names();
     Set<String> changing = Optional.ofNullable(running).map(HoldPolicy::changing).orElse(Set.of());
     HoldPolicy policy = new HoldPolicy(digests, assessor.activity.logs(), changing);
@@ -322,6 +327,9 @@ public final class Persister implements AutoCloseable {
             TreeSnapshot.take(root, options.excluded.withFiles(absent), policy, workers);
         MemoryGuard guard = new MemoryGuard(root, snapshot.files())) {
       lineage.requireLoaded(false);
+      if (missing.findIncomplete(root, options.excluded)) {
+        missing.requireNoneIncomplete(); // the snapshot has it
+      }
       Manifest.Header header = header(base, source, root, snapshot);
       requireWhole(snapshot, trusted);
       Stability state = Objects.requireNonNull(header.assessment()).stability();
