@@ -1,4 +1,5 @@
 """Programs of SharedMappingsIT. Arguments: a function, the mounts of this host and of another, and directories to run it in."""
+import ctypes
 import errno
 import fcntl
 import mmap
@@ -156,6 +157,34 @@ def appends():
             os._exit(any(os.write(fd, letter * 9000 + b'\n') != 9001 for _ in range(15)))
     assert [os.waitpid(child, 0)[1] for child in children] == [0] * 3
     assert sorted(whole(here)[SIZE:].split()) == sorted([letter * 9000 for letter in (b'a', b'b', b'c')] * 15)
+
+
+def padding():
+    """A write of zeros behind a changed last page succeeds at once. Python's own call would hide an EINTR."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    fd = os.open(here, os.O_RDWR | os.O_CREAT)
+    os.write(fd, b'x' * 100)
+    os.close(fd)
+    fd = os.open(here, os.O_RDWR)
+    mapping = mmap.mmap(fd, 100)
+
+    def in_another_thread():
+        thread = threading.Thread(target=mapping.flush)
+        thread.start()
+        thread.join()
+
+    def lock():
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        mapping[1] = mapping[0]
+        fcntl.flock(fd, fcntl.LOCK_UN)
+    steps = [mapping.flush, in_another_thread, lock, lambda: os.fsync(fd), lambda: os.close(os.dup(fd))] * 3
+    for number, step in enumerate(steps):
+        mapping[0] = number
+        step()
+        written = libc.pwrite(fd, bytes(8), ctypes.c_size_t(8), ctypes.c_long(100 + 8 * number))
+        assert written == 8, (number, os.strerror(ctypes.get_errno()))
+    mapping.flush()
+    assert whole(there) == mapping[:] + bytes(8 * len(steps))
 
 
 def direct_descriptors():

@@ -57,7 +57,13 @@ public final class RequestService implements RequestHandler {
     this.interrupts = new Interrupts(clock);
     this.caches =
         new KernelCaches(
-            fileSystem, notices, gate, System::nanoTime, this::waits, interrupts::received);
+            fileSystem,
+            notices,
+            gate,
+            records.mountId(),
+            System::nanoTime,
+            this::waits,
+            interrupts::received);
     this.passThrough = new PassThrough(channel, fileSystem, records.handles());
     this.dispatcher =
         new Dispatcher(fileSystem, caches, passThrough, interrupts, squashRoot, records);

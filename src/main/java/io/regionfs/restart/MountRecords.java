@@ -153,6 +153,11 @@ public final class MountRecords implements AutoCloseable {
     TwinFile.discard(directory);
   }
 
+  /** A number that all processes of this mount have in common. */
+  public long mountId() {
+    return table.get(Header.CREATED);
+  }
+
   /** Whether an earlier process has made the mount. */
   public boolean isInherited() {
     return inherited;

@@ -128,6 +128,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
 
   /**
    * @param channel the caller closes it, after this object
+   * @param mountId see {@link HiddenDirectory}
    * @param clock as {@link System#nanoTime}
    * @param waiting called when the calling thread begins to wait for the kernel to drop pages
    * @param received see {@link PageInvalidator}
@@ -136,6 +137,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
       FileSystem fileSystem,
       FuseChannel channel,
       RequestGate gate,
+      long mountId,
       LongSupplier clock,
       Runnable waiting,
       Supplier<BooleanSupplier> received) {
@@ -147,11 +149,13 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     this.pages = new PageInvalidator(channel, waiting, received);
     this.retrievals = new PageRetrievals(channel);
     this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, forced, clock, waiting);
-    this.pageCache = new PageCache(fileSystem, pages, notifier, ownCalls, this::changed);
     this.writeBacks = new WriteBacks(notifier, ownCalls, gate, waiting);
+    this.pageCache =
+        new PageCache(fileSystem, pages, notifier, ownCalls, writeBacks, this::changed);
     this.permissions = new KernelPermissions(this::shard, ownCalls, waiting);
     this.hidden =
         new HiddenDirectory(
+            mountId,
             notifier,
             descriptors,
             file -> shard(file).lookedUp(file.value()),

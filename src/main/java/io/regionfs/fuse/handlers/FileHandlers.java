@@ -347,9 +347,25 @@ final class FileHandlers implements AutoCloseable {
   Runnable afterGrant(Request in) {
     PageCache.Descriptor cache = files.get(in.int64(Handle.HANDLE)).cache;
     int thread = in.thread();
-    return cache == null || in.int32(Lock.TYPE) == Lock.F_UNLCK
-        ? () -> {}
-        : () -> cache.onLocked(thread);
+    boolean unlocks = in.int32(Lock.TYPE) == Lock.F_UNLCK;
+    if (cache == null) {
+      return () -> {};
+    }
+    return () -> {
+      if (!unlocks) {
+        cache.onLocked(thread);
+      }
+      cache.onCallEnds(thread);
+    };
+  }
+
+  /** The open file of a FLUSH, for which the kernel has written its pages back. */
+  OpenFile toFlush(Request in) {
+    Opened opened = files.get(in.int64(Handle.HANDLE));
+    if (opened.cache != null) {
+      opened.cache.onCallEnds(in.thread());
+    }
+    return opened.file;
   }
 
   /** The open file that the request names. */
@@ -527,7 +543,11 @@ final class FileHandlers implements AutoCloseable {
 
   void fsync(Request in, Reply out) {
     boolean dataOnly = (in.int32(Fsync.FLAGS) & Fsync.DATA_ONLY) != 0;
-    file(in).fsync(dataOnly);
+    Opened opened = files.get(in.int64(Handle.HANDLE));
+    if (opened.cache != null) {
+      opened.cache.onSynced();
+    }
+    opened.file.fsync(dataOnly);
     fileSystem.sync();
     out.send();
   }

@@ -80,7 +80,7 @@ final class LockHandlers {
 
   /** FLUSH, which ends the POSIX locks of one owner. */
   void flush(Request in, Reply out) {
-    OpenFile file = files.file(in);
+    OpenFile file = files.toFlush(in);
     try {
       file.flush(in.int64(Flush.LOCK_OWNER));
     } finally {

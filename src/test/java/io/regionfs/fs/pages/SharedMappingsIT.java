@@ -61,6 +61,7 @@ class SharedMappingsIT extends SharedCluster {
         "locked_counter",
         "fresh_reads",
         "appends",
+        "padding",
         "direct_descriptors",
         "sealed",
         "write_ahead_log"

@@ -11,6 +11,6 @@ public final class TestCaches {
 
   public static KernelCaches of(FileSystem fileSystem, FuseChannel channel, LongSupplier clock) {
     return new KernelCaches(
-        fileSystem, channel, new RequestGate(), clock, () -> {}, () -> () -> true);
+        fileSystem, channel, new RequestGate(), 1, clock, () -> {}, () -> () -> true);
   }
 }

@@ -22,16 +22,16 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 
 /**
- * A directory in the mount's root that only this process knows. A lookup there gives a descriptor
- * of any regular file that the kernel has, without privileges. The kernel keeps the directory's
- * entry, so the way there needs no lock that a program may hold. Thread-safe.
+ * A directory in the mount's root that only the mount's nodes know. A lookup there gives a
+ * descriptor of any regular file that the kernel has, without privileges. The kernel keeps the
+ * directory's entry, so the way there needs no lock that a program may hold. Thread-safe.
  */
 public final class HiddenDirectory {
   private static final InodeId NODE = NodeIds.directorySubstitute(new InodeId(0), 0);
   private static final long FOR_EVER_SECONDS = Integer.MAX_VALUE;
   private static final int OWNER_SEARCHES = 0100;
 
-  private final String name = ".regionfs-" + randomName();
+  private final String name;
   private final KernelNotifier notifier;
   private final OwnDescriptors descriptors;
   private final Consumer<InodeId> lookedUp;
@@ -46,11 +46,16 @@ public final class HiddenDirectory {
   /** The threads that are on their way through the root. */
   private final Set<Integer> walkers = ConcurrentHashMap.newKeySet();
 
+  /**
+   * @param mountId the same for each process of a mount, so that a successor finds the entry
+   */
   public HiddenDirectory(
+      long mountId,
       KernelNotifier notifier,
       OwnDescriptors descriptors,
       Consumer<InodeId> lookedUp,
       Consumer<InodeId> forgotten) {
+    this.name = ".regionfs-" + Long.toHexString(mountId);
     this.notifier = notifier;
     this.descriptors = descriptors;
     this.lookedUp = lookedUp;

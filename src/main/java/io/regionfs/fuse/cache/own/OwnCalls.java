@@ -35,6 +35,9 @@ import org.jspecify.annotations.Nullable;
 public final class OwnCalls {
   public static final long UNKNOWN_SIZE = -1;
 
+  /** In place of a descriptor: the time for the open has run out. */
+  public static final int LATE = -Errno.ETIMEDOUT.code();
+
   private static final int MOST_THREADS = 256;
 
   /** Takes all descriptors that this class returns. */
@@ -104,7 +107,7 @@ public final class OwnCalls {
     return known.device() != 0 ? known.size() : UNKNOWN_SIZE;
   }
 
-  /** As {@link KernelInodes#openFile}. Waits two seconds at most. */
+  /** As {@link KernelInodes#openFile}. Returns {@link #LATE} after two seconds. */
   public int openFile(InodeId inode) {
     CompletableFuture<Integer> opened = new CompletableFuture<>();
     Predicate<KernelInodes> open =
@@ -116,7 +119,7 @@ public final class OwnCalls {
           return true;
         };
     var unused = start(open).whenComplete((ran, failure) -> opened.complete(-1));
-    return SystemEnvironment.ofProcess().completeAfter(opened, Duration.ofSeconds(2), -1).join();
+    return SystemEnvironment.ofProcess().completeAfter(opened, Duration.ofSeconds(2), LATE).join();
   }
 
   /** Waits for a result. One that is late counts as false. */

@@ -26,6 +26,7 @@ import java.util.function.LongUnaryOperator;
  * <p>Methods return the negated errno if they fail. Thread-safe.
  */
 public final class OwnDescriptors implements AutoCloseable {
+  private static final int SYNC_FILE_RANGE_WAIT_BEFORE = 1;
   private static final int SYNC_FILE_RANGE_WRITE = 2;
 
   private static final int SYNC_FILE_RANGE_WRITE_AND_WAIT = 7;
@@ -154,6 +155,17 @@ public final class OwnDescriptors implements AutoCloseable {
     long length = range.to() == Long.MAX_VALUE ? 0 : range.length();
     return (int)
         call(Syscalls.SYNC_FILE_RANGE, file, range.from(), length, SYNC_FILE_RANGE_WRITE_AND_WAIT);
+  }
+
+  /** Waits for the write-backs that have begun in a range. */
+  int awaitWriting(int file, Range range) {
+    return (int)
+        call(
+            Syscalls.SYNC_FILE_RANGE,
+            file,
+            range.from(),
+            range.length(),
+            SYNC_FILE_RANGE_WAIT_BEFORE);
   }
 
   /** Begins to write the changed pages back. A file without any causes no request. */

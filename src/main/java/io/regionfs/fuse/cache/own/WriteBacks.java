@@ -85,6 +85,18 @@ public final class WriteBacks {
   }
 
   /**
+   * From Linux 6.16, waits until the write-backs that have begun in a range are answered. Returns
+   * false if that fails.
+   */
+  public boolean tryAwait(InodeId inode, Range range) {
+    try {
+      return tryWriteBack(inode, file -> descriptors.awaitWriting(file, range));
+    } catch (FsException e) {
+      return false; // the program's own descriptor reports the failure
+    }
+  }
+
+  /**
    * @param call takes the descriptor, and returns 0 or the negated errno
    */
   private boolean tryWriteBack(InodeId inode, IntUnaryOperator call) {

@@ -16,8 +16,19 @@ interface Kernel extends KernelFile.Twins {
   /** Makes the kernel discard the attributes of all requests in progress. */
   void discardAnswers();
 
-  /** Does that too, and runs the work. Returns false if the inode cannot be reached. */
-  boolean reach(Consumer<Inode> work);
+  /** Waits for the write-back of a page, but begins none. Returns false if it cannot. */
+  boolean tryAwaitWriteBack(long offset);
+
+  /** Discards the answers too, and runs the work if the inode can be reached. */
+  Reach reach(Consumer<Inode> work);
+
+  enum Reach {
+    DONE,
+    /** A program holds a lock on the way. A later attempt may succeed. */
+    LATE,
+    /** The mount is detached, covered or being closed. */
+    IMPOSSIBLE
+  }
 
   /** The inode, from the side of programs. */
   interface Inode {

@@ -1,10 +1,12 @@
 package io.regionfs.fuse.cache.pages;
 
+import io.regionfs.data.Changes.Range;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.fuse.cache.own.OwnCalls;
 import io.regionfs.fuse.cache.own.OwnDescriptors;
+import io.regionfs.fuse.cache.own.WriteBacks;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.LibC;
@@ -29,13 +31,19 @@ final class MountedKernel {
   private final PageInvalidator pages;
   private final KernelNotifier notifier;
   private final OwnCalls ownCalls;
+  private final WriteBacks writeBacks;
   private final OwnDescriptors descriptors;
 
   /** The answers for the node's own GETATTR requests, by the thread that causes them. */
   private final Map<Integer, Supplier<Attributes>> answers = new ConcurrentHashMap<>();
 
   MountedKernel(
-      FileSystem fileSystem, PageInvalidator pages, KernelNotifier notifier, OwnCalls ownCalls) {
+      FileSystem fileSystem,
+      PageInvalidator pages,
+      KernelNotifier notifier,
+      OwnCalls ownCalls,
+      WriteBacks writeBacks) {
+    this.writeBacks = writeBacks;
     this.fileSystem = fileSystem;
     this.pages = pages;
     this.notifier = notifier;
@@ -89,19 +97,33 @@ final class MountedKernel {
     }
 
     @Override
-    public boolean reach(Consumer<Inode> work) {
-      return pages.whileWaiting(
-          () -> {
-            int descriptor = ownCalls.openFile(file.inode);
-            if (descriptor >= 0) {
-              try {
-                work.accept(new Opened(file, descriptor));
-              } finally {
-                descriptors.close(descriptor);
-              }
-            }
-            return descriptor >= 0;
-          });
+    public boolean tryAwaitWriteBack(long offset) {
+      return writeBacks.tryAwait(file.inode, new Range(offset, offset + 1));
+    }
+
+    @Override
+    public Reach reach(Consumer<Inode> work) {
+      Reach[] result = {Reach.IMPOSSIBLE};
+      boolean unused =
+          pages.whileWaiting(
+              () -> {
+                result[0] = openAndRun(work);
+                return true;
+              });
+      return result[0];
+    }
+
+    private Reach openAndRun(Consumer<Inode> work) {
+      int descriptor = ownCalls.openFile(file.inode);
+      if (descriptor < 0) {
+        return descriptor == OwnCalls.LATE ? Reach.LATE : Reach.IMPOSSIBLE;
+      }
+      try {
+        work.accept(new Opened(file, descriptor));
+        return Reach.DONE;
+      } finally {
+        descriptors.close(descriptor);
+      }
     }
 
     @Override

@@ -6,6 +6,7 @@ import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.fuse.cache.own.KernelInodes;
 import io.regionfs.fuse.cache.own.OwnCalls;
+import io.regionfs.fuse.cache.own.WriteBacks;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -75,11 +76,12 @@ public final class PageCache {
       PageInvalidator pages,
       KernelNotifier notifier,
       OwnCalls ownCalls,
+      WriteBacks writeBacks,
       Consumer<InodeId> dropAttributes) {
     this.fileSystem = fileSystem;
 
     this.dropAttributes = dropAttributes;
-    MountedKernel kernel = new MountedKernel(fileSystem, pages, notifier, ownCalls);
+    MountedKernel kernel = new MountedKernel(fileSystem, pages, notifier, ownCalls, writeBacks);
     this.files = new CachedFiles(kernel);
     this.revalidation = new Revalidation(fileSystem, files, kernel);
     this.unleased = new UnleasedFiles(fileSystem, pages, revalidation, this::isOnlyMapped);
@@ -299,7 +301,18 @@ public final class PageCache {
 
     /** As {@link ZeroedWrites#mustBeRepeated}. */
     public boolean mustBeRepeated(PageRequest write, long bytes) {
-      return state.zeroed.mustBeRepeated(write, bytes, state.wasStoredInto || state.isMapped());
+      boolean mapped = state.wasStoredInto || state.isMapped();
+      return state.zeroed.mustBeRepeated(write, bytes, ZeroedWrites.KERNEL_ZEROES && mapped);
+    }
+
+    /** Called for an FSYNC, which the kernel sends under the inode's lock. */
+    public void onSynced() {
+      state.zeroed.onInodeLocked();
+    }
+
+    /** Called before the answer to a close or a lock, which may have written pages back. */
+    public void onCallEnds(int thread) {
+      state.zeroed.onCallOf(thread);
     }
 
     private void resumePages(Attributes known, long generation) {
@@ -407,7 +420,7 @@ public final class PageCache {
       }
       var unused = state.toldOrAsked(fileSystem);
       evidence.onReadCall();
-      revalidation.correct(state, file, null, thread);
+      revalidation.correctForRead(state, file, thread);
       dropLater();
       return state.told();
     }
@@ -518,8 +531,8 @@ public final class PageCache {
         boolean leased = fileSystem.leasedNanos(state.inode) > 0;
         if (!leased || !state.sizeFollowed) {
           long generation = state.generation();
-          revalidation.followSize(state.inode, file, thread);
-          state.onSizeFollowed(leased ? generation : NO_GENERATION);
+          boolean followed = revalidation.followSize(state.inode, file, thread);
+          state.onSizeFollowed(leased && followed ? generation : NO_GENERATION);
         }
         state.size.forgetRises();
       }

@@ -1,12 +1,16 @@
 package io.regionfs.fuse.cache.pages;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.fuse.cache.pages.Kernel.Reach;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.threads.SystemEnvironment;
+import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +27,11 @@ import org.slf4j.LoggerFactory;
 public final class Revalidation {
   private static final Logger LOG = LoggerFactory.getLogger(Revalidation.class);
   private static final int ATTEMPTS = 20;
+
+  /** Each takes two seconds. They outlast the lease of a host for which the other program waits. */
+  private static final int ATTEMPTS_FOR_READ = 45;
+
+  private static final Duration PAUSE = Duration.ofMillis(10);
 
   private final FileSystem fileSystem;
   private final CachedFiles files;
@@ -109,6 +118,7 @@ public final class Revalidation {
     boolean hidesTimes = file.wasStoredInto && mapped.areFollowed(file);
     long size = attributes.size();
     file.size.onRequestOf(thread, false);
+    file.zeroed.onCallOf(thread);
     if (file.reader() == null) {
       // A mapping may follow, and needs the size even if another answer overtakes this one.
       if (file.size.readable && size > file.size.least()) {
@@ -126,7 +136,7 @@ public final class Revalidation {
       return;
     }
     try {
-      correct(file, null, attributes, thread);
+      boolean unused = tryCorrect(file, null, attributes, thread); // or the kernel asks again
       if ((hidesTimes && isTrusted(file)) || fileSystem.keptPages().tryFollowTimes(file.inode)) {
         file.kernel.discardAnswers(); // for a new mtime the kernel would drop all pages
       }
@@ -154,8 +164,7 @@ public final class Revalidation {
   boolean tryUpdateToStore(CachedFile file, @Nullable ExtentSet left, int thread) {
     lock(file);
     try {
-      correct(file, null, null, thread);
-      return mapped.tryUpdateToStore(file, left);
+      return tryCorrect(file, null, null, thread) && mapped.tryUpdateToStore(file, left);
     } catch (FsException e) {
       LOG.debug("The pages of inode {} cannot stay: {}", file.inode, e.getMessage());
       return false;
@@ -172,19 +181,41 @@ public final class Revalidation {
     }
   }
 
-  /** Makes the kernel's size of an open file at least the home's. May drop the last page. */
-  public void followSize(InodeId inode, OpenFile open, int thread) {
+  /**
+   * Makes the kernel's size of an open file at least the home's. May drop the last page.
+   *
+   * @return false if that has failed
+   */
+  @CanIgnoreReturnValue
+  public boolean followSize(InodeId inode, OpenFile open, int thread) {
     CachedFile known = files.find(inode);
     CachedFile file = known != null ? known : new CachedFile(inode, kernel);
     try {
       if (file.reader() == null) {
         long since = file.size.begin(false);
         file.keeper.raise(open.stat().size(), since);
-      } else if (!isTrusted(file)) {
-        correct(file, null, null, thread);
+        return true;
       }
+      return isTrusted(file) || tryCorrect(file, null, null, thread);
     } catch (FsException e) {
       LOG.debug("The size of inode {} is not known: {}", inode, e.getMessage());
+      return false;
+    }
+  }
+
+  /**
+   * Leaves the kernel with the home's size and bytes for a read. That holds no lock of the kernel,
+   * so it can wait for the program that is in the way. EINTR; EIO if that takes too long.
+   */
+  void correctForRead(CachedFile file, OpenFile reading, int thread) {
+    for (int attempt = 1; !tryCorrect(file, reading, null, thread); attempt++) {
+      if (attempt == ATTEMPTS_FOR_READ) {
+        LOG.warn("A read of inode {} fails: the kernel does not take its new size", file.inode);
+        throw new FsException(Errno.EIO, "the kernel keeps the old size of inode " + file.inode);
+      }
+      // That program may be waiting for the file's lock, and must get it first.
+      SystemEnvironment.ofProcess()
+          .sleep(PAUSE, FsException.interruptedWhile("the kernel's size was lowered"));
     }
   }
 
@@ -193,27 +224,30 @@ public final class Revalidation {
    *
    * @param reading the open file whose read follows, for which the pages are renewed; or null
    * @param latest the attributes in the answer, whose mode and owner the kernel gets; or null
+   * @return false if the size is not corrected yet. The pages are then not current
    */
-  void correct(
+  boolean tryCorrect(
       CachedFile file, @Nullable OpenFile reading, @Nullable Attributes latest, int thread) {
     lock(file);
     try {
       OpenFile reader = reading != null ? reading : file.reader();
       if (reader == null) {
-        return;
+        return true;
       }
       long generation = file.generation();
       boolean leased = fileSystem.leasedNanos(file.inode) > 0;
       if (latest != null) {
         imposeRights(file, latest);
       }
-      file.keeper.follow(
-          () -> reader.stat().size(), latest == null ? KernelFile.UNKNOWN : latest.size(), thread);
+      long answered = latest == null ? KernelFile.UNKNOWN : latest.size();
+      if (!file.keeper.follow(() -> reader.stat().size(), answered, thread)) {
+        return false;
+      }
       if (reading != null && file.hasFinalPages()) {
         file.kernel.discardAnswers();
       } else if (reading != null && tryUpdateForRead(file)) {
         file.kernel.discardAnswers();
-        return; // not current: the kernel would then take new times, and drop all pages
+        return true; // not current: the kernel would then take new times, and drop all pages
       } else if (reading != null) {
         fileSystem.keptPages().onDroppingAll(file.inode);
         file.keeper.dropAll(() -> file.kernel.drop(0, KernelFile.ANY));
@@ -221,6 +255,7 @@ public final class Revalidation {
       if (reading != null && leased) {
         file.confirm(generation);
       }
+      return true;
     } finally {
       file.revalidation.unlock();
     }
@@ -237,8 +272,10 @@ public final class Revalidation {
     file.told(now);
     if (was != null
         && (was.mode() != now.mode() || was.uid() != now.uid() || was.gid() != now.gid())) {
-      boolean unused =
-          file.kernel.reach(inode -> inode.asking(() -> KernelFile.ANY, ATTEMPTS).run());
+      Reach reach = file.kernel.reach(inode -> inode.asking(() -> KernelFile.ANY, ATTEMPTS).run());
+      if (reach == Reach.LATE) {
+        file.told(was); // so that the next answer tries again
+      }
     }
   }
 }

@@ -5,6 +5,7 @@ import static io.regionfs.fuse.cache.pages.PageRequest.PAGE;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.data.ReadSink;
+import io.regionfs.fuse.cache.pages.Kernel.Reach;
 import io.regionfs.fuse.cache.pages.KernelFile.Flight;
 import io.regionfs.fuse.cache.pages.KernelFile.Step;
 import io.regionfs.fuse.cache.pages.KernelFile.Way;
@@ -12,6 +13,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -70,7 +72,7 @@ public final class SizeKeeper {
         return reading.step == Step.REFUSE ? Errno.EAGAIN : null;
       }
       if (reading.step == Step.LOWER && reading.end < known) { // or the file has grown meanwhile
-        reading.reached = kernel.reach(inode -> reading.shorten(inode, atHome));
+        reading.reached = kernel.reach(inode -> reading.shorten(inode, atHome)) == Reach.DONE;
       }
       if (reading.blocked) {
         return Errno.EINTR; // releases the pages; the kernel or the program reads again
@@ -100,7 +102,7 @@ public final class SizeKeeper {
     public void accept(long address, int count) {
       end = read.offset() + count;
       while ((step = state.admit(read, count, since, reached, kernel.now())) == Step.RAISE) {
-        reached = kernel.reach(this::lengthen) && reached;
+        reached = kernel.reach(this::lengthen) == Reach.DONE && reached;
       }
       if (step == Step.PROCEED) {
         out.accept(address, count);
@@ -133,8 +135,10 @@ public final class SizeKeeper {
    * Gives the kernel the home's size, for a request that holds no page. One thread at a time.
    *
    * @param answered the size in the answer, or {@link KernelFile#UNKNOWN} if it has none
+   * @return false if the kernel may still have a larger size, so that another attempt is due
    */
-  void follow(LongSupplier atHome, long answered, int thread) {
+  boolean follow(LongSupplier atHome, long answered, int thread) {
+    boolean lowered;
     state.onRequestOf(thread, false);
     long since;
     long size;
@@ -143,14 +147,21 @@ public final class SizeKeeper {
       long known = state.most();
       // After a truncation, both may be from before it.
       size = answered >= 0 && answered == known && since == 0 ? known : atHome.getAsLong();
-      if (size < known) {
-        boolean unused = kernel.reach(inode -> repeat(() -> lower(inode, atHome) >= inode.size()));
-      }
+      lowered = size >= known || tryLower(atHome);
     } while (!raise(size, since));
     state.onRequestOf(thread, false);
     if (answered >= 0 && !state.isExactly(answered)) {
       kernel.discardAnswers(); // no request would tell when the kernel has zeroed the rest
     }
+    return lowered;
+  }
+
+  /** Where the inode can never be reached, the size is left to the kernel's own correction. */
+  private boolean tryLower(LongSupplier atHome) {
+    AtomicBoolean lowered = new AtomicBoolean();
+    Reach reach =
+        kernel.reach(inode -> lowered.set(repeat(() -> lower(inode, atHome) >= inode.size())));
+    return lowered.get() || reach == Reach.IMPOSSIBLE;
   }
 
   /** Makes the size at least this, unless this host has truncated the file since. */
@@ -179,16 +190,20 @@ public final class SizeKeeper {
   public void beforeCachedWrite(PageRequest write) {
     state.onInodeLocked(write.thread(), write.offset() >= state.most());
     if (write.offset() < state.most() && state.least() < Math.min(write.end(), state.most())) {
-      boolean unused = kernel.reach(this::observe);
+      Reach unused = kernel.reach(this::observe);
     }
     state.onCachedWrite(write.offset(), write.end(), write.thread(), kernel.now());
     state.forgetRises();
   }
 
   /**
-   * Drops a page, after its write-back. The caller's own write may hold it, so the wait is short.
+   * Waits for the write-back of a page. Failing that, it drops the page, which may cause one. The
+   * caller's own write may hold the page, so that wait is short.
    */
   void awaitWriteBackAt(long offset) {
+    if (kernel.tryAwaitWriteBack(offset)) {
+      return;
+    }
     long start = kernel.now();
     aside(() -> kernel.drop(offset, offset + 1), () -> kernel.now() - start > BRIEF_NANOS);
   }

@@ -188,6 +188,7 @@ final class UnleasedFiles implements AutoCloseable {
         }
       }
     } catch (FsException e) {
+      watch.unsettled = true;
       LOG.debug("Inode {} cannot be looked at: {}", file.inode, e.getMessage());
     } finally {
       watch.looking = false;
@@ -197,8 +198,7 @@ final class UnleasedFiles implements AutoCloseable {
   /** Pages stay if the home does not answer, because they could not be read again. */
   private void follow(CachedFile file, Watch watch) {
     long known = file.size.most();
-    revalidation.correct(file, null, null, 0);
-    if (file.size.most() != known) {
+    if (!revalidation.tryCorrect(file, null, null, 0) || file.size.most() != known) {
       watch.stir();
     }
     if (watch.hasPages && !file.hasFinalPages()) {

@@ -1,10 +1,12 @@
 package io.regionfs.fuse.cache.pages;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.fuse.cache.pages.ModelKernel.Release;
 import io.regionfs.fuse.cache.pages.ModelRace.Call;
 import io.regionfs.testing.Rounds;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -94,6 +96,95 @@ class KernelFileTest {
     for (Release release : Release.values()) {
       race(release, programs, SEEDS, SizeKeeper.PATIENT_NANOS, host -> {});
     }
+  }
+
+  /** The readers begin after the truncation, so each must end where the file does. */
+  @Test
+  void readersWaitForASizeThatTheKernelCouldNotBeGivenInTime() {
+    for (int seed = 0; seed < SEEDS; seed++) {
+      byte[] bytes = new byte[PageRequest.PAGE + ModelRace.RECORD];
+      try (ModelHost host = new ModelHost(seed, Release.LINUX_7_3, bytes)) {
+        host.resizeAtHome(bytes.length - 1);
+        host.leased = true;
+        host.lateReaches = 12;
+        for (int reader = 0; reader < 4; reader++) {
+          host.threads.start(
+              "reader", () -> assertThat(host.kernel.read().length).isEqualTo(bytes.length - 1));
+        }
+        host.threads.run();
+      }
+    }
+  }
+
+  /** Returns how many attempts a write of one more byte has taken. */
+  private static int extend(ModelHost host, int value) {
+    int attempts = 1;
+    while (!host.kernel.extendLastPage(
+        (byte) value, (received, answer) -> serveWrite(host, received, answer))) {
+      attempts++;
+    }
+    assertThat(host.file()[host.file().length - 1]).as("written byte").isEqualTo((byte) value);
+    return attempts;
+  }
+
+  private static void serveWrite(
+      ModelHost host, ModelKernel.Received received, Consumer<Boolean> answer) {
+    PageRequest write = received.write();
+    byte[] bytes = {received.value()};
+    host.keeper.beforeCachedWrite(write);
+    if (host.mustBeRepeated(write, bytes)) {
+      answer.accept(false);
+      return;
+    }
+    host.writeAtHome(write.offset(), bytes);
+    host.keeper.answerCachedWrite(
+        write, () -> host.wroteThrough(write.offset(), bytes), () -> answer.accept(true));
+  }
+
+  private static void withChangedLastPage(int seed, Consumer<ModelHost> program) {
+    try (ModelHost host = new ModelHost(seed, Release.LINUX_7_3, new byte[ModelRace.RECORD])) {
+      host.state.countStorers(1);
+      host.threads.start(
+          "program",
+          () -> {
+            assertThat(host.kernel.storeMapped(0, () -> 0, 1)).isTrue();
+            program.accept(host);
+          });
+      host.threads.run();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"nothing", "fsync", "write-back and stat"})
+  void aWriteOfZerosThatNoWriteBackOverlapsIsNotRepeated(String before) {
+    for (int seed = 0; seed < SEEDS; seed++) {
+      withChangedLastPage(
+          seed,
+          host -> {
+            if (before.equals("fsync")) {
+              host.kernel.fsync(host.zeroed::onInodeLocked);
+            } else if (before.equals("write-back and stat")) {
+              host.kernel.sync();
+              long unused = host.kernel.stat(false);
+            }
+            assertThat(extend(host, 0)).isOne();
+          });
+    }
+  }
+
+  @Test
+  void aWriteThatAWriteBackHasZeroedIsRepeated() {
+    AtomicInteger repeated = new AtomicInteger();
+    for (int seed = 0; seed < 5 * SEEDS; seed++) {
+      withChangedLastPage(
+          seed,
+          host -> {
+            host.threads.start("flusher", host.kernel::sync);
+            host.threads.start("syncer", () -> host.kernel.fsync(host.zeroed::onInodeLocked));
+            repeated.addAndGet(extend(host, 7) - 1);
+          });
+    }
+    assertThat(repeated).hasPositiveValue();
   }
 
   @Test

@@ -40,6 +40,11 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   final KernelFile state = new KernelFile(this);
   final SizeKeeper keeper = new SizeKeeper(state, this);
 
+  final ZeroedWrites zeroed = new ZeroedWrites(state, keeper);
+
+  /** So many of the next attempts to reach the inode find a lock of a program in the way. */
+  int lateReaches;
+
   /** Each version of the file at its home. */
   final List<byte[]> versions = new ArrayList<>();
 
@@ -205,23 +210,26 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
     long size = askSize();
     ModelKernel.Attributes found = new ModelKernel.Attributes(size, versions.size());
     state.onRequestOf(thread, false);
-    if (!(current && changing == 0 && size <= state.most() && state.tryPass(size))) {
-      correct(thread, forRead, size);
+    zeroed.onCallOf(thread);
+    boolean correct = current && changing == 0 && size <= state.most() && state.tryPass(size);
+    while (!correct) {
+      correct = tryCorrect(thread, forRead, size) || !forRead;
     }
     threads.preempt();
     answer.accept(found);
   }
 
-  private void correct(int thread, boolean forRead, long size) {
+  private boolean tryCorrect(int thread, boolean forRead, long size) {
     threads.sleepUntil(() -> !revalidating);
     revalidating = true;
     long since = generation;
-    keeper.follow(this::askSize, forRead ? KernelFile.UNKNOWN : size, thread);
-    if (forRead) {
+    boolean followed = keeper.follow(this::askSize, forRead ? KernelFile.UNKNOWN : size, thread);
+    if (forRead && followed) {
       keeper.dropAll(this::dropAll);
       current |= leased && since == generation;
     }
     revalidating = false;
+    return followed;
   }
 
   @Override
@@ -247,8 +255,15 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   @Override
   public void writeBack(long offset, byte[] bytes) {
+    zeroed.onWriteBack(offset + bytes.length);
     try (Buffer source = Buffer.of(bytes)) {
       twins.write(region, offset, source, 0, bytes.length);
+    }
+  }
+
+  boolean mustBeRepeated(PageRequest write, byte[] received) {
+    try (Buffer source = Buffer.of(received)) {
+      return zeroed.mustBeRepeated(write, source.address, true);
     }
   }
 
@@ -288,7 +303,18 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   }
 
   @Override
-  public boolean reach(Consumer<Inode> work) {
+  public boolean tryAwaitWriteBack(long offset) {
+    kernel.awaitWriteBacks();
+    return true;
+  }
+
+  @Override
+  public Reach reach(Consumer<Inode> work) {
+    if (lateReaches > 0) {
+      lateReaches--;
+      threads.sleep(SizeKeeper.PATIENT_NANOS);
+      return Reach.LATE;
+    }
     kernel.discardAnswers();
     threads.preempt();
     work.accept(
@@ -308,7 +334,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
                                 Math.min(size(), size.getAsLong()), versions.size())));
           }
         });
-    return true;
+    return Reach.DONE;
   }
 
   @Override

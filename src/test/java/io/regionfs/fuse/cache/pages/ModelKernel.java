@@ -243,6 +243,40 @@ final class ModelKernel {
     return end;
   }
 
+  /**
+   * fuse_perform_write of one byte behind the size, within a last page that is up to date. The node
+   * gets what that page has when it reads the request, and answers whether it has taken it.
+   */
+  boolean extendLastPage(byte value, BiConsumer<Received, Consumer<Boolean>> handler) {
+    lockInode();
+    long offset = size;
+    Page page = lock(offset & -PAGE);
+    page.bytes[inPage(page, offset)] = value;
+    page.locked = false;
+    unstable = true;
+    threads.preempt();
+    threads.block(() -> !inWriteBack.contains(page.start));
+    PageRequest write = new PageRequest(offset, 1, threads.self(), ++requests);
+    boolean taken =
+        this.<Boolean>request(
+            "write",
+            answer ->
+                handler.accept(new Received(write, page.bytes[inPage(page, offset)]), answer));
+    setSize(taken ? offset + 1 : size);
+    unlockInode();
+    return taken;
+  }
+
+  record Received(PageRequest write, byte value) {}
+
+  /** fuse_fsync, which sends its request under the lock of the inode. */
+  void fsync(Runnable handler) {
+    lockInode();
+    sync();
+    handler.run();
+    unlockInode();
+  }
+
   /** fuse_notify_store, whose copy fails. */
   void store(long end) {
     threads.preempt();
