@@ -276,6 +276,7 @@ def mounts() -> Iterator[Path]:
     """A directory for mounts, of which nothing is left afterwards."""
     work = Path(tempfile.mkdtemp(prefix="regionfs-restarts."))
     os.environ["REGIONFS_RUNTIME_DIR"] = str(work / "run")
+    os.environ["REGIONFS_CONFIG_DIR"] = str(work / "config")
     try:
         yield work
     finally:

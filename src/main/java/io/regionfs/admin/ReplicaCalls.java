@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -79,6 +80,29 @@ public final class ReplicaCalls implements AutoCloseable {
   /** As {@link #status}, with the fingerprint of each replica's state and its log index. */
   public List<Answer> verify() {
     return ask(Administration.newBuilder().setVerify(Ping.getDefaultInstance()));
+  }
+
+  /**
+   * Whether a given replica fails the call with this text before one answers it. Does not wait for
+   * the others.
+   */
+  public boolean isRefusedWith(String text) {
+    CompletableFuture<Boolean> refused = new CompletableFuture<>();
+    AtomicInteger waiting = new AtomicInteger(given.size());
+    Request request = request(Administration.newBuilder().setStatus(Ping.getDefaultInstance()));
+    for (InetSocketAddress address : given) {
+      RpcClient client = client(address);
+      Runnable call =
+          () -> {
+            Answer answer = ask(address, client, request);
+            boolean found = answer.error().contains(text);
+            if (found || answer.reply() != null || waiting.decrementAndGet() == 0) {
+              refused.complete(found);
+            }
+          };
+      DaemonThreads.execute(call, "ask-" + Addresses.text(address));
+    }
+    return refused.join();
   }
 
   private List<Answer> ask(Administration.Builder question) {

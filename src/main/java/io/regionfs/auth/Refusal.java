@@ -5,13 +5,15 @@ public enum Refusal {
   /** The server has a secret, the client has not. */
   NO_PROOF(
       1,
-      "it demands the cluster's secret: give --secret-file or set REGIONFS_SECRET_FILE",
+      "it demands the cluster's secret: copy ~/.config/regionfs/secret (root's is"
+          + " /etc/regionfs/secret) from one of its hosts to the same path here with 'scp -p', or"
+          + " give --secret-file or set REGIONFS_SECRET_FILE",
       "it knows no secret"),
 
   WRONG_PROOF(
       2,
       "its secret is another one (or it is reached through address translation): compare the"
-          + " secret files",
+          + " secret files, and name a copy of the cluster's with --secret-file",
       "its secret is another one, or it meant another host"),
 
   /** The challenge is too old, was given to another address, or was answered before. */
@@ -19,7 +21,10 @@ public enum Refusal {
 
   /** The client has a secret, the server has not. */
   NO_SECRET(
-      4, "it has no secret: start it with the cluster's --secret-file", "it demands a secret"),
+      4,
+      "it has no secret: start it with the cluster's --secret-file or, if it is meant to be open to"
+          + " all, give --no-secret here or set REGIONFS_NO_SECRET=yes",
+      "it demands a secret"),
 
   /** The server encrypts, the client does not. */
   PLAIN(

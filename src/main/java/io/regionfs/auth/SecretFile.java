@@ -78,7 +78,7 @@ public final class SecretFile {
     } catch (NoSuchFileException e) {
       throw new IOException("cannot create " + file + ": its directory does not exist", e);
     }
-    Files.writeString(file, text, StandardOpenOption.WRITE);
+    Files.writeString(file, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
   }
 
   /**

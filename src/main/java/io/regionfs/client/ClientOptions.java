@@ -1,10 +1,12 @@
 package io.regionfs.client;
 
+import io.regionfs.auth.DefaultSecret;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +34,12 @@ public record ClientOptions(
   }
 
   public static ClientOptions of(List<InetSocketAddress> metadata) {
-    return new ClientOptions(metadata, null, null, FabricRequest.auto(), false, null);
+    Path secret = defaultSecretFile(System.getenv());
+    return new ClientOptions(metadata, null, secret, FabricRequest.auto(), false, null);
+  }
+
+  /** The user's default file; null if this host has none. */
+  public static @Nullable Path defaultSecretFile(Map<String, String> environment) {
+    return DefaultSecret.of(environment).find().orElse(null);
   }
 }

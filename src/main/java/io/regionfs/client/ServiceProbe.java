@@ -97,7 +97,7 @@ public final class ServiceProbe {
         }
       }
       if (refusals >= MOST_REFUSALS * addresses.size()) {
-        throw new IOException("no metadata service takes this host: " + last);
+        throw new RefusedException("no metadata service takes this host: " + last);
       }
       TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
     } while (System.nanoTime() - start < patience.toNanos());

@@ -18,6 +18,7 @@ import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.meta.MetadataReplica;
 import io.regionfs.daemon.meta.ReplicaRegistration;
 import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.daemon.state.SecretNote;
 import io.regionfs.daemon.state.StateLock;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.meta.client.MetadataClientOptions;
@@ -39,6 +40,7 @@ import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetSocketAddress;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -160,19 +162,20 @@ public final class MetaDaemon implements ServingProcess {
   }
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
-  private synchronized Parts listen() throws IOException {
+  private synchronized Parts listen() throws IOException, InterruptedException {
     InetSocketAddress address = SocketName.resolve(options.listen());
     lifetimes.add("state lock", StateLock.take(options.stateDirectory(), standsFor));
     ReplicaIdentity identity =
         ReplicaIdentity.in(
             options.stateDirectory(), options.id(), Addresses.text(options.listen()));
     checkAddress(identity, address);
-    ClusterSecret secret = ClusterSecret.in(options.secretFile());
+    Path secretFile = SecretDecision.ofThisProcess().ofReplica(options, identity).file();
+    ClusterSecret secret = ClusterSecret.in(secretFile);
     if (secret.isOfReadOnlyHost()) {
       throw new CommandException(
-          options.secretFile()
-              + " is the secret of read-only hosts: a replica needs the cluster's own");
+          secretFile + " is the secret of read-only hosts: a replica needs the cluster's own");
     }
+    new SecretNote(options.stateDirectory()).keep(secret.isPresent());
     SoftDeviceOptions softDevice = options.fabric().softDevice(secret);
     FabricSelection selection =
         FabricSelection.choose(options.fabric(), address.getAddress(), softDevice);

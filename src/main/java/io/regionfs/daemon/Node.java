@@ -5,6 +5,8 @@ import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Program;
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.auth.DefaultSecret;
+import io.regionfs.auth.RefusedException;
 import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.cache.disk.PieceFiles;
 import io.regionfs.client.Addresses;
@@ -15,6 +17,7 @@ import io.regionfs.client.Session;
 import io.regionfs.client.Transports;
 import io.regionfs.daemon.meta.EmbeddedMetadata;
 import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.options.SecretChoice;
 import io.regionfs.daemon.state.Checkpointer;
 import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LentDirectory;
@@ -22,6 +25,7 @@ import io.regionfs.daemon.state.MountDirectory;
 import io.regionfs.daemon.state.NodeState;
 import io.regionfs.daemon.state.ReplicaNote;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.daemon.state.SecretNote;
 import io.regionfs.daemon.state.StateLock;
 import io.regionfs.delegation.JournalReplay;
 import io.regionfs.fs.RegionFileSystem;
@@ -70,7 +74,9 @@ import org.slf4j.LoggerFactory;
 public final class Node implements ServingProcess {
   private static final Logger LOG = LoggerFactory.getLogger(Node.class);
 
-  private final NodeOptions options;
+  /** Replaced once during the start, when the secret has been decided on. */
+  private NodeOptions options;
+
   private final Launch launch;
 
   /** How long the start waits for the metadata service. */
@@ -123,7 +129,17 @@ public final class Node implements ServingProcess {
    */
   public static Node start(NodeOptions options, Launch launch, Duration patience)
       throws IOException, InterruptedException {
-    return start(new Node(options, launch, null, patience), true);
+    Node node = new Node(options, launch, null, patience);
+    try {
+      return start(node, true);
+    } catch (RefusedException e) {
+      // The cluster has got a secret since this node's last start, or was founded a moment ago.
+      Optional<Path> file = DefaultSecret.ofThisProcess().find();
+      if (!node.options.secret().isUnsaid() || file.isEmpty()) {
+        throw e;
+      }
+      return start(options.with(SecretChoice.of(file.get())), launch, patience);
+    }
   }
 
   /**
@@ -132,8 +148,9 @@ public final class Node implements ServingProcess {
    *
    * @param planned whether the earlier process still runs, and hands the mount over
    */
-  public static Node succeed(NodeOptions options, Launch launch, boolean planned)
+  public static Node succeed(NodeOptions given, Launch launch, boolean planned)
       throws IOException, InterruptedException {
+    NodeOptions options = SecretDecision.ofThisProcess().ofMount(given);
     Succession succession = new Succession(options, planned, RunningMounts.forNode());
     try {
       if (planned) {
@@ -192,7 +209,7 @@ public final class Node implements ServingProcess {
         lifetimes.add("checkpoint", Checkpointer.open(options, state, running));
     checkpointer = checkpoints;
 
-    ClusterSecret secret = ClusterSecret.in(options.secretFile());
+    ClusterSecret secret = decideOnSecret();
     FabricSelection selection = chooseFabric(secret);
     Transports transports =
         Transports.open(lifetimes, selection, secret, readOnlyHost(), options.flags().timeout());
@@ -201,6 +218,7 @@ public final class Node implements ServingProcess {
     MetadataClient metadata = openMetadata(transports, ports.calls().address(), registry, state);
     Session session = join(transports, metadata, state, ports);
     records.requests().joinedAs(session.node());
+    new SecretNote(options.stateDirectory()).keep(secret.isPresent());
 
     LentDirectory directory = prepareMemory(session, selection, state, running, checkpoints);
     List<InetSocketAddress> replicas =
@@ -275,6 +293,18 @@ public final class Node implements ServingProcess {
         session.membership().clusterId(),
         options.mountPoint(),
         Addresses.text(ports.calls().address()));
+  }
+
+  private ClusterSecret decideOnSecret() throws IOException, InterruptedException {
+    if (succession == null) {
+      options = SecretDecision.ofThisProcess().ofNode(options);
+    }
+    ClusterSecret secret = ClusterSecret.in(options.secretFile());
+    if (options.ownsCluster() && secret.isPresent()) {
+      // Before the cluster exists. A node that joins notes it when the cluster has accepted it.
+      new SecretNote(options.stateDirectory()).keep(true);
+    }
+    return secret;
   }
 
   private FabricSelection chooseFabric(ClusterSecret secret) throws IOException {
@@ -551,7 +581,12 @@ public final class Node implements ServingProcess {
   /** What only this process knows to be wrong; empty: nothing. */
   private String trouble(Fabric fabric) {
     String beneath = mount == null ? "" : mount.trouble();
-    return joined(remark, beneath, fabric.trouble(), HeapLimit.ofProcess().trouble());
+    return joined(
+        remark,
+        beneath,
+        OpenPorts.trouble(options.secret()),
+        fabric.trouble(),
+        HeapLimit.ofProcess().trouble());
   }
 
   private static String joined(String... remarks) {

@@ -4,6 +4,7 @@ import io.regionfs.client.Addresses;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.options.SecretChoice;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.LentDirectory;
@@ -66,7 +67,7 @@ final class Rehearsal {
             null,
             "rehearsal",
             real.fabric(),
-            real.secretFile(),
+            real.secretFile() == null ? SecretChoice.NONE : real.secret(),
             null,
             null,
             MountFlags.parse(List.of("nopassthrough")));

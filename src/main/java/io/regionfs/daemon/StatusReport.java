@@ -138,7 +138,7 @@ final class StatusReport {
         Addresses.text(ports.calls().address()),
         Addresses.text(ports.memory().address()),
         secret.isPresent(),
-        OpenPorts.areAt(ports.calls().address().getAddress(), secret),
+        !secret.isPresent(),
         parts.mount().threads(),
         parts.mount().transport().toString(),
         parts.fileSystem().passesOnlySealedThrough()

@@ -4,6 +4,7 @@ import io.regionfs.client.Addresses;
 import io.regionfs.client.ClientOptions;
 import io.regionfs.model.UserInput;
 import io.regionfs.verbs.disni.FabricRequest;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -19,12 +20,13 @@ import org.slf4j.LoggerFactory;
 final class JoinSettings {
   private static final Logger LOG = LoggerFactory.getLogger(JoinSettings.class);
   private static final String SECRET_FILE = "secretFile";
+  private static final String NO_SECRET = "noSecret";
   private static final String ENCRYPT = "encrypt";
   private static final String READ_ONLY = "readOnly";
   private static final String TIMEOUT = "timeout";
   private static final String NAME = "name";
   private static final Set<String> KNOWN =
-      new TreeSet<>(List.of(SECRET_FILE, ENCRYPT, READ_ONLY, TIMEOUT, NAME));
+      new TreeSet<>(List.of(SECRET_FILE, NO_SECRET, ENCRYPT, READ_ONLY, TIMEOUT, NAME));
   private static final Duration USUAL_TIMEOUT = Duration.ofMinutes(1);
 
   private final Map<String, ?> given;
@@ -50,7 +52,7 @@ final class JoinSettings {
   }
 
   private ClientOptions options(ClusterAddress address) {
-    String secret = text(SECRET_FILE, "REGIONFS_SECRET_FILE");
+    Path secret = secretFile();
     boolean encrypts = isSet(ENCRYPT, "REGIONFS_ENCRYPT");
     if (encrypts && secret == null) {
       throw new IllegalArgumentException(
@@ -59,10 +61,28 @@ final class JoinSettings {
     return new ClientOptions(
         Addresses.services(address.services(), LOG::warn),
         text(NAME, null),
-        secret == null ? null : UserInput.path(secret),
+        secret,
         FabricRequest.auto().encrypted(encrypts),
         isSet(READ_ONLY, null),
         timeout());
+  }
+
+  /** Null: no secret. A setting counts more than a variable, as an option of a command does. */
+  private @Nullable Path secretFile() {
+    if (isSet(NO_SECRET, null)) {
+      if (text(SECRET_FILE, null) != null) {
+        throw new IllegalArgumentException(
+            "set " + SECRET_FILE + " or " + NO_SECRET + ", not both");
+      }
+      return null;
+    }
+    String named = text(SECRET_FILE, "REGIONFS_SECRET_FILE");
+    if (named != null) {
+      return UserInput.path(named);
+    }
+    return isSet(NO_SECRET, "REGIONFS_NO_SECRET")
+        ? null
+        : ClientOptions.defaultSecretFile(environment);
   }
 
   /**

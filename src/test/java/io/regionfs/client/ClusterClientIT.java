@@ -12,6 +12,7 @@ import io.regionfs.model.Name;
 import io.regionfs.posix.Memory;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.JsonFields;
+import io.regionfs.verbs.disni.FabricRequest;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -40,8 +41,11 @@ class ClusterClientIT {
       mounts.mount(mnt).succeeded();
       Files.writeString(mnt.resolve("file"), "one");
       Object service = JsonFields.map(mounts.status(mnt), "node").get("rpcAddress");
+      List<InetSocketAddress> replicas = List.of(Addresses.service("" + service));
       try (ClusterClient client =
-          ClusterClient.join(ClientOptions.of(List.of(Addresses.service("" + service))))) {
+          ClusterClient.join(
+              new ClientOptions(
+                  replicas, null, mounts.secret(), FabricRequest.auto(), false, null))) {
         FileSystem files = client.files();
         assertThat(text(files, "file")).isEqualTo("one");
         Files.writeString(mnt.resolve("file"), "three");

@@ -124,7 +124,7 @@ class CutOffProgramTest implements Membership.Listener {
             "server",
             transport.serve(ANY_PORT, (request, responder) -> pass(request, responder, cuttable)));
     URI uri = URI.create("regionfs://127.0.0.1:" + server.address().getPort());
-    return lifetimes.add("program", FileSystems.newFileSystem(uri, Map.of()));
+    return lifetimes.add("program", FileSystems.newFileSystem(uri, Map.of("noSecret", true)));
   }
 
   private void pass(Request request, RpcResponder responder, boolean cuttable) {

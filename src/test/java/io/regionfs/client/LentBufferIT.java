@@ -44,7 +44,8 @@ class LentBufferIT {
         memory.putLong(i, i);
       }
       Path file = mnt.resolve("memory");
-      try (FileSystem files = FileSystems.newFileSystem(cluster, Map.of())) {
+      try (FileSystem files =
+          FileSystems.newFileSystem(cluster, Map.of("secretFile", mounts.secret()))) {
         Path path = files.getPath("/memory");
         try (Closeable lent = Region.lend(path, memory)) {
           used(file, path, memory);

@@ -48,7 +48,9 @@ class SpreadFilesIT {
     mounts.mount(one).succeeded();
     mounts.join(two, one);
     Object service = JsonFields.map(mounts.status(one), "node").get("rpcAddress");
-    cluster = FileSystems.newFileSystem(URI.create("regionfs://" + service), Map.of());
+    cluster =
+        FileSystems.newFileSystem(
+            URI.create("regionfs://" + service), Map.of("secretFile", mounts.secret()));
   }
 
   @AfterAll

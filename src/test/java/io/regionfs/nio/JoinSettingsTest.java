@@ -4,22 +4,27 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.client.ClientOptions;
+import java.io.IOException;
 import java.net.URI;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class JoinSettingsTest {
   private static final ClusterAddress HERE = address("regionfs://127.0.0.1,127.0.0.2:7000/x");
+
+  @TempDir private Path config = Path.of("");
 
   private static ClusterAddress address(String uri) {
     return ClusterAddress.of(URI.create(uri));
   }
 
-  private static ClientOptions options(Map<String, ?> settings) {
-    return JoinSettings.of(HERE, settings, Map.of());
+  private ClientOptions options(Map<String, ?> settings) {
+    return JoinSettings.of(HERE, settings, Map.of("REGIONFS_CONFIG_DIR", config.toString()));
   }
 
   @Test
@@ -83,6 +88,20 @@ class JoinSettingsTest {
     assertThat(options.fabric().encrypts()).isTrue();
     assertThat(JoinSettings.of(HERE, Map.of("encrypt", false), environment).fabric().encrypts())
         .isFalse();
+  }
+
+  @Test
+  void theDefaultSecretIsUsedUnlessItIsDeclined() throws IOException {
+    Path file = Files.createFile(config.resolve("secret"));
+    assertThat(options(Map.of()).secretFile()).isEqualTo(file);
+    assertThat(options(Map.of("noSecret", true)).secretFile()).isNull();
+    Map<String, String> declining =
+        Map.of("REGIONFS_CONFIG_DIR", config.toString(), "REGIONFS_NO_SECRET", "yes");
+    assertThat(JoinSettings.of(HERE, Map.of(), declining).secretFile()).isNull();
+    assertThat(JoinSettings.of(HERE, Map.of("secretFile", "/s"), declining).secretFile())
+        .isEqualTo(Path.of("/s"));
+    assertThatThrownBy(() -> options(Map.of("noSecret", true, "secretFile", "/s")))
+        .hasMessageContaining("not both");
   }
 
   @Test

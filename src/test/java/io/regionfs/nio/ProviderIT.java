@@ -54,7 +54,9 @@ class ProviderIT
     mount = mounts.newMountPoint("host");
     mounts.mount(mount).succeeded();
     Object service = JsonFields.map(mounts.status(mount), "node").get("rpcAddress");
-    cluster = FileSystems.newFileSystem(URI.create("regionfs://" + service), Map.of());
+    cluster =
+        FileSystems.newFileSystem(
+            URI.create("regionfs://" + service), Map.of("secretFile", mounts.secret()));
   }
 
   @AfterAll

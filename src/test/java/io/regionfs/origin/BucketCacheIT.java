@@ -203,7 +203,7 @@ class BucketCacheIT {
     try (MockBucket mock = new MockBucket()) {
       IntStream.range(0, 1100).forEach(i -> mock.objects.put("small/" + i, new byte[1]));
       mock.objects.put("large", bytes);
-      mountBoth();
+      mountBoth("--no-secret");
       variables.putAll(
           Map.of("AWS_ENDPOINT_URL", mock.endpoint().url(), "AWS_SESSION_TOKEN", "token"));
       cache("add", "--share", "s3://data", first.resolve("c")).succeeded();

@@ -3,6 +3,7 @@ package io.regionfs.cli.doctor;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.auth.DefaultSecret;
 import io.regionfs.auth.tls.Encryption;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.daemon.OpenPorts;
@@ -16,8 +17,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the secret file, and whether a mount with the given options, or one that runs, serves
- * other hosts without a secret.
+ * Checks the secret file, and whether a mount with the given options, or one that runs, is without
+ * a secret.
  */
 final class SecretCheck {
   private static final String CHECK = "secret";
@@ -38,8 +39,8 @@ final class SecretCheck {
     } catch (CommandException | IOException e) {
       return new Finding(CHECK, Verdict.FAIL, String.valueOf(e.getMessage()), "");
     }
-    if (listen != null && !OpenPorts.warning(listen.getAddress(), secret).isEmpty()) {
-      return open(listen.getAddress().getHostAddress());
+    if (options.secretChoice().declined()) {
+      return open(listen == null ? "its ports" : listen.getAddress().getHostAddress());
     }
     List<Path> open =
         RunningMounts.ofThisUser().all().stream()
@@ -54,7 +55,9 @@ final class SecretCheck {
         Verdict.OK,
         secret.isPresent()
             ? options.secretFile() + " can be used" + (encrypts ? ", also to encrypt" : "")
-            : "none: only needed where other hosts connect",
+            : "none yet: a new cluster makes "
+                + DefaultSecret.ofThisProcess().file()
+                + ", and to join one, copy its file there",
         "");
   }
 
@@ -68,7 +71,7 @@ final class SecretCheck {
 
   private static boolean isOpen(RunningMounts.Entry node) {
     try {
-      return node.control().ask(ControlCommand.STATUS).node().openToAll();
+      return !node.control().ask(ControlCommand.STATUS).node().secret();
     } catch (CommandException e) {
       return false; // 'status' says what is wrong with it
     }

@@ -1,6 +1,7 @@
 package io.regionfs.cli.meta;
 
 import io.regionfs.admin.Program;
+import io.regionfs.auth.ClusterSecret;
 import io.regionfs.cli.options.Capacities;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.cli.options.FurtherAddresses;
@@ -15,6 +16,7 @@ import io.regionfs.daemon.OpenPorts;
 import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.meta.ReplicaAddresses;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.SecretNote;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.SocketName;
 import io.regionfs.model.UserInput;
@@ -204,7 +206,11 @@ public final class MetaCommand implements Callable<Integer> {
         out.println("it " + started.remark() + ": see " + statusCommand(options));
       }
       out.flush();
-      warn(OpenPorts.warning(SocketName.resolve(options.listen()).getAddress(), fabric.secret()));
+      if (!new SecretNote(state).exists()) {
+        warn(
+            OpenPorts.warning(
+                SocketName.resolve(options.listen()).getAddress(), ClusterSecret.none()));
+      }
       warn(WebPage.warning(options.page()));
     }
     return ExitCodes.DONE;
@@ -213,9 +219,7 @@ public final class MetaCommand implements Callable<Integer> {
   private static String statusCommand(MetaOptions options) {
     List<String> words =
         new ArrayList<>(List.of("meta", "status", "--meta", Addresses.text(options.listen())));
-    if (options.secretFile() != null) {
-      words.addAll(List.of("--secret-file", options.secretFile().toString()));
-    }
+    words.addAll(options.secret().commandLine());
     if (options.fabric().encrypts()) {
       words.add("--encrypt");
     }
@@ -268,7 +272,7 @@ public final class MetaCommand implements Callable<Integer> {
           metrics == null ? null : Addresses.http(metrics),
           page == null ? null : Addresses.http(page),
           fabric.request().with(further.withLanes(1)),
-          fabric.secretFile());
+          fabric.secretChoice());
     } catch (IllegalArgumentException e) {
       throw WrongUsage.of(spec, e.getMessage());
     }

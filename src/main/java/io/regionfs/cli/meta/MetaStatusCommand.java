@@ -98,15 +98,9 @@ final class MetaStatusCommand implements Callable<Integer> {
     return answered && (compared == null || compared.equal()) ? ExitCodes.DONE : ExitCodes.FAILED;
   }
 
-  /** Whether a replica has answered another host's question, perhaps this one, without a proof. */
+  /** Whether a replica has answered without a proof. */
   private boolean areOpen(List<ReplicaCalls.Answer> answers) {
-    return !access.hasSecret()
-        && answers.stream()
-            .anyMatch(
-                one ->
-                    one.reply() != null
-                        && (one.address().isUnresolved()
-                            || !one.address().getAddress().isLoopbackAddress()));
+    return !access.hasSecret() && answers.stream().anyMatch(one -> one.reply() != null);
   }
 
   private static Map<String, @Nullable Object> report(List<ReplicaCalls.Answer> answers) {

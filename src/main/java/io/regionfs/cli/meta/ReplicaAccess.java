@@ -1,9 +1,12 @@
 package io.regionfs.cli.meta;
 
+import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.ReplicaCalls;
+import io.regionfs.auth.ClusterSecret;
+import io.regionfs.auth.Refusal;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.cli.options.WrongUsage;
@@ -59,6 +62,8 @@ final class ReplicaAccess {
 
   @Mixin private final FabricOptions fabric = new FabricOptions();
 
+  private ClusterSecret secret = ClusterSecret.none();
+
   /** Makes calls to the replicas. */
   interface Use {
     int with(ReplicaCalls replicas) throws InterruptedException;
@@ -71,8 +76,7 @@ final class ReplicaAccess {
    */
   int use(@Nullable Path mount, Use use) throws IOException, InterruptedException {
     List<InetSocketAddress> addresses = addresses(mount);
-    FabricSelection selection = fabric.choose(Addresses.towards(addresses));
-    try (RpcTransport transport = RpcTransports.over(selection, fabric.secret());
+    try (RpcTransport transport = connect(addresses);
         ReplicaCalls replicas = new ReplicaCalls(transport, addresses)) {
       return use.with(replicas);
     }
@@ -86,8 +90,7 @@ final class ReplicaAccess {
   /** As {@link #use}, for calls that the service answers as a whole. */
   int useMetadata(@Nullable Path mount, MetadataUse use) throws IOException {
     List<InetSocketAddress> addresses = addresses(mount);
-    FabricSelection selection = fabric.choose(Addresses.towards(addresses));
-    try (RpcTransport transport = RpcTransports.over(selection, fabric.secret());
+    try (RpcTransport transport = connect(addresses);
         Replicas replicas = Replicas.at(addresses, transport);
         MetadataClient metadata =
             new MetadataClient(
@@ -100,9 +103,28 @@ final class ReplicaAccess {
     }
   }
 
+  /**
+   * The default secret may be that of another cluster of the user. These commands send no files, so
+   * they may go on without it if this cluster has none.
+   */
+  @MustBeClosed
+  private RpcTransport connect(List<InetSocketAddress> addresses) throws IOException {
+    FabricSelection selection = fabric.choose(Addresses.towards(addresses));
+    secret = fabric.secret();
+    if (secret.isPresent() && fabric.secretChoice().isUnsaid() && !fabric.request().encrypts()) {
+      try (RpcTransport transport = RpcTransports.over(selection, secret);
+          ReplicaCalls replicas = new ReplicaCalls(transport, addresses)) {
+        if (replicas.isRefusedWith(Refusal.NO_SECRET.toClient())) {
+          secret = ClusterSecret.none();
+        }
+      }
+    }
+    return RpcTransports.over(selection, secret);
+  }
+
   /** Whether this command proves to the replicas that it knows the cluster's secret. */
   boolean hasSecret() {
-    return fabric.secret().isPresent();
+    return secret.isPresent();
   }
 
   private List<InetSocketAddress> addresses(@Nullable Path mount) {

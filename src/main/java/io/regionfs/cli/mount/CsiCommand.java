@@ -6,6 +6,7 @@ import io.regionfs.cli.process.Logging;
 import io.regionfs.cli.process.ThisProgram;
 import io.regionfs.csi.CsiDriver;
 import io.regionfs.csi.HostMount;
+import io.regionfs.daemon.SecretDecision;
 import io.regionfs.daemon.Supervisor;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.Directories;
@@ -62,7 +63,7 @@ public final class CsiCommand implements Runnable {
         description = "Those of 'regionfs mount', with --name and --listen HOST:PORT.")
     private List<String> arguments = new ArrayList<>();
 
-    private NodeOptions options() {
+    private NodeOptions options() throws IOException {
       NodeOptions options =
           Remount.parse(
               Stream.concat(Stream.of("mount", "-o", "restart,volumes"), arguments.stream())
@@ -70,7 +71,7 @@ public final class CsiCommand implements Runnable {
       if (options.name() == null || options.listen() == null || options.listen().getPort() == 0) {
         throw new CommandException("the mount needs --name, and --listen with a port");
       }
-      return options;
+      return SecretDecision.ofThisProcess().ofMount(options);
     }
   }
 

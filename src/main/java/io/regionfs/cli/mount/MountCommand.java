@@ -56,7 +56,8 @@ import picocli.CommandLine.Spec;
       "Mount RegionFS on a directory.",
       "%nStarts a process that lends this host's memory to the cluster, and returns when"
           + " the mount is usable. Without --meta, that process also runs the metadata service,"
-          + " and other hosts join with --meta and this host's address. Files survive an"
+          + " and other hosts join with --meta, this host's address and a copy of the secret"
+          + " that it makes. Files survive an"
           + " unmount. A stale mount, whose process was killed, is replaced.%n"
     },
     footer = {
@@ -379,7 +380,7 @@ public final class MountCommand implements Callable<Integer> {
           disk.request(mountPoint),
           name == null ? null : checkedName(UserInput.strip(name)),
           fabric.request().with(pinning).with(further.withLanes(lanes)),
-          fabric.secretFile(),
+          fabric.secretChoice(),
           metrics == null ? null : Addresses.http(metrics),
           page == null ? null : Addresses.http(page),
           flags);

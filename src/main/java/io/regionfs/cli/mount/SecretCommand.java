@@ -1,5 +1,6 @@
 package io.regionfs.cli.mount;
 
+import io.regionfs.auth.DefaultSecret;
 import io.regionfs.auth.SecretFile;
 import io.regionfs.cli.output.ExitCodes;
 import java.io.IOException;
@@ -18,8 +19,9 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Create the secret that hosts need to join a cluster.",
-      "%nA host with --secret-file connects only to hosts with the same secret. Copy the"
-          + " file to all hosts. Only its owner may be able to read it.%n"
+      "%nA host connects only to hosts with the same secret. The first process of a cluster makes"
+          + " the default file if it is missing. Copy the file to all hosts that do not share it. Only"
+          + " its owner may be able to read it.%n"
     },
     commandListHeading = "%nCommands:%n",
     footer = {
@@ -62,8 +64,21 @@ public final class SecretCommand implements Runnable {
   }
 
   @Command(name = "new", description = "Write a new secret into a new file.")
-  int create(@Parameters(paramLabel = "FILE", description = "Must not exist yet.") Path file)
+  int create(
+      @Parameters(
+              paramLabel = "FILE",
+              arity = "0..1",
+              description =
+                  "Must not exist yet. Default: /etc/regionfs/secret for root, else"
+                      + " ~/.config/regionfs/secret.")
+          @Nullable Path given)
       throws IOException {
+    DefaultSecret defaults = DefaultSecret.ofThisProcess();
+    Path file = given;
+    if (file == null) {
+      defaults.makeDirectory();
+      file = defaults.file();
+    }
     SecretFile.create(file);
     say("new secret in " + file + ": copy it to all hosts of the cluster");
     return ExitCodes.DONE;

@@ -2,6 +2,7 @@ package io.regionfs.cli.options;
 
 import io.regionfs.admin.HostMessages;
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.daemon.options.SecretChoice;
 import io.regionfs.model.UserInput;
 import io.regionfs.verbs.device.DeviceName;
 import io.regionfs.verbs.disni.FabricRequest;
@@ -53,7 +54,12 @@ public final class FabricOptions {
 
   @Mixin private final SecretOption secret = new SecretOption();
 
-  /** The file with the cluster's secret, which has been checked; null: there is none. */
+  /** For a node or a replica, which decides by its state if nothing is said. */
+  public SecretChoice secretChoice() {
+    return secret.choice();
+  }
+
+  /** For a command: the named file, or else the default one; null: there is none. */
   public @Nullable Path secretFile() {
     return secret.file();
   }

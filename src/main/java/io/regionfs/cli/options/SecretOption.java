@@ -2,7 +2,9 @@ package io.regionfs.cli.options;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.auth.ClusterSecret;
+import io.regionfs.auth.DefaultSecret;
 import io.regionfs.auth.SecretFile;
+import io.regionfs.daemon.options.SecretChoice;
 import io.regionfs.model.UserInput;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -16,15 +18,24 @@ import picocli.CommandLine.Option;
  */
 final class SecretOption {
   private static final String VARIABLE = "REGIONFS_SECRET_FILE";
+  private static final String DECLINE_VARIABLE = "REGIONFS_NO_SECRET";
   private static final String ENCRYPT_VARIABLE = "REGIONFS_ENCRYPT";
 
   @Option(
       names = "--secret-file",
       paramLabel = "FILE",
       description =
-          "The cluster's secret, from 'regionfs secret new'. Only hosts that have it can"
-              + " connect. Default: $REGIONFS_SECRET_FILE, or no secret.")
+          "The cluster's secret. Only hosts that have it can connect. Default:"
+              + " $REGIONFS_SECRET_FILE, else /etc/regionfs/secret for root and"
+              + " ~/.config/regionfs/secret for others, which a cluster's first process makes.")
   private @Nullable Path given;
+
+  @Option(
+      names = "--no-secret",
+      description =
+          "The cluster has no secret: anyone who reaches its ports can read and write all files."
+              + " Default: $REGIONFS_NO_SECRET (yes or no), or no.")
+  private boolean declined;
 
   @Option(
       names = "--encrypt",
@@ -36,40 +47,58 @@ final class SecretOption {
 
   private Map<String, String> environment = System.getenv();
 
-  /** The file, which has been checked; null: there is no secret. */
-  @Nullable Path file() {
-    Path chosen = path();
-    if (chosen != null) {
-      try {
-        SecretFile.check(chosen);
-      } catch (IOException e) {
-        throw new CommandException(String.valueOf(e.getMessage()), e);
-      }
+  /** What the options and variables say. A file that they name has been checked. */
+  SecretChoice choice() {
+    if (isDeclined()) {
+      return SecretChoice.NONE;
     }
-    return chosen;
+    Path named = named();
+    if (named == null) {
+      return SecretChoice.UNSAID;
+    }
+    try {
+      SecretFile.check(named);
+    } catch (IOException e) {
+      throw new CommandException(String.valueOf(e.getMessage()), e);
+    }
+    return SecretChoice.of(named);
+  }
+
+  /** The named file, or else the default one; null: there is no secret. */
+  @Nullable Path file() {
+    SecretChoice choice = choice();
+    return choice.isUnsaid() ? DefaultSecret.of(environment).find().orElse(null) : choice.file();
+  }
+
+  /** An option counts more than a variable, and of the variables that of the file. */
+  private boolean isDeclined() {
+    return declined
+        || (named() == null && UserInput.isOn("$" + DECLINE_VARIABLE, variable(DECLINE_VARIABLE)));
   }
 
   /**
    * Whether connections are to be encrypted.
    *
-   * @throws IllegalArgumentException if they cannot be, for want of a secret
+   * @throws IllegalArgumentException if the options contradict each other
    */
   boolean encrypts() {
-    if (!encrypt && !UserInput.isOn("$" + ENCRYPT_VARIABLE, variable(ENCRYPT_VARIABLE))) {
-      return false;
+    if (declined && given != null) {
+      throw new IllegalArgumentException("give --secret-file or --no-secret, not both");
     }
-    if (path() == null) {
+    boolean encrypts =
+        encrypt || UserInput.isOn("$" + ENCRYPT_VARIABLE, variable(ENCRYPT_VARIABLE));
+    if (isDeclined() && encrypts) {
       throw new IllegalArgumentException(
-          "--encrypt needs the cluster's secret: give --secret-file, which 'regionfs secret new'"
-              + " writes");
+          "--encrypt needs the cluster's secret: leave out --no-secret");
     }
-    return true;
+    return encrypts;
   }
 
-  /** Takes the secret and the encryption of a mount, unless --secret-file is given. */
+  /** Takes the secret and the encryption of a mount, unless an option says otherwise. */
   void adopt(@Nullable Path file, boolean encrypted) {
-    if (given == null) {
+    if (given == null && !declined) {
       given = file;
+      declined = file == null;
       environment = Map.of();
     }
     encrypt |= encrypted;
@@ -79,7 +108,7 @@ final class SecretOption {
     return UserInput.strip(environment.getOrDefault(name, ""));
   }
 
-  private @Nullable Path path() {
+  private @Nullable Path named() {
     if (given == null && variable(VARIABLE).isEmpty()) {
       return null;
     }
@@ -88,8 +117,15 @@ final class SecretOption {
   }
 
   ClusterSecret read() {
+    Path file = file();
+    if (file == null && encrypts()) {
+      throw new CommandException(
+          "--encrypt needs the cluster's secret: copy it to "
+              + DefaultSecret.of(environment).file()
+              + ", or give --secret-file");
+    }
     try {
-      return ClusterSecret.in(path());
+      return ClusterSecret.in(file);
     } catch (IOException e) {
       throw new CommandException(String.valueOf(e.getMessage()), e);
     }

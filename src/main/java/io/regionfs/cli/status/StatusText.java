@@ -94,12 +94,10 @@ public final class StatusText {
     line(
         out,
         "access",
-        node.openToAll()
-            ? "OPEN to anyone who reaches these ports: " + OpenPorts.ADVICE
-            : node.secret()
-                ? "for hosts that know the cluster's secret"
-                    + (status.fabric().encrypted() ? ", encrypted" : "")
-                : "from this host only");
+        node.secret()
+            ? "for hosts that know the cluster's secret"
+                + (status.fabric().encrypted() ? ", encrypted" : "")
+            : "OPEN to anyone who reaches these ports: " + OpenPorts.ADVICE);
     line(out, "fabric", status.fabric().description());
     line(
         out,

@@ -2,11 +2,13 @@ package io.regionfs.daemon.meta;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.KeptFiles;
+import io.regionfs.daemon.state.NodeState;
 import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.rpc.RpcClient;
@@ -104,6 +106,26 @@ public final class EmbeddedMetadata implements AutoCloseable {
     RpcClient client = lifetimes.add("metadata calls", local.client(address));
     new ReplicaRegistration(identity, List.of(client), waitsForRoom).carryOut();
     return new EmbeddedMetadata(stateDirectory, lifetimes, replica, client);
+  }
+
+  /**
+   * Whether no other host has joined the cluster of this state. The service runs for a moment to
+   * find that out, and nobody can reach it. To be called with the state directory locked.
+   */
+  public static boolean isAlone(Path stateDirectory) throws IOException, InterruptedException {
+    ReplicaIdentity identity =
+        ReplicaIdentity.ofMember(stateDirectory.resolve(KeptFiles.METADATA)).orElseThrow();
+    long key = NodeState.keyIn(stateDirectory).orElseThrow();
+    try (LocalTransport nobody = new LocalTransport();
+        EmbeddedMetadata metadata =
+            open(
+                stateDirectory,
+                Addresses.service(identity.address()),
+                nobody,
+                new CompositeMeterRegistry(),
+                /* waitsForRoom= */ false)) {
+      return !metadata.replica.hasMemberBesides(key);
+    }
   }
 
   /** The handler for calls of other hosts. */

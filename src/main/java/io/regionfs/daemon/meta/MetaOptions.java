@@ -1,6 +1,7 @@
 package io.regionfs.daemon.meta;
 
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.options.SecretChoice;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.net.InetSocketAddress;
@@ -22,7 +23,6 @@ import org.jspecify.annotations.Nullable;
  * @param minFreeBytes with less free disk space, the service is read-only
  * @param metrics the address for Prometheus; null: there are no metrics
  * @param page the address for the page that shows the cluster; null: there is none
- * @param secretFile has the cluster's secret; null: there is none
  */
 public record MetaOptions(
     int id,
@@ -39,7 +39,7 @@ public record MetaOptions(
     @Nullable InetSocketAddress metrics,
     @Nullable InetSocketAddress page,
     FabricRequest fabric,
-    @Nullable Path secretFile) {
+    SecretChoice secret) {
   private static final Duration SHORTEST_TIMEOUT = Duration.ofMillis(100);
   private static final Duration LONGEST_TIMEOUT = Duration.ofMinutes(1);
   private static final Duration LONGEST_RELEASE_AFTER = Duration.ofDays(365);
@@ -86,9 +86,7 @@ public record MetaOptions(
       words.addAll(List.of("--http", Addresses.text(page)));
     }
     words.addAll(fabric.commandLine());
-    if (secretFile != null) {
-      words.addAll(List.of("--secret-file", secretFile.toString()));
-    }
+    words.addAll(secret.commandLine());
     return words;
   }
 }

@@ -156,6 +156,15 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
     return log.status().getLeader() != 0;
   }
 
+  /** Whether the cluster knows a host or a running program besides the node with this key. */
+  boolean hasMemberBesides(long key) {
+    return replica.read(
+        namespace ->
+            namespace.nodes().all().stream()
+                .filter(member -> member.isLiving() || !member.identity().getProgram())
+                .anyMatch(member -> member.identity().getKey() != key));
+  }
+
   long inodes() {
     return replica.read(namespace -> namespace.inodes().count());
   }

@@ -25,7 +25,6 @@ import org.jspecify.annotations.Nullable;
  *     is none
  * @param disk where pieces of caches are kept; null: only in memory
  * @param name the name of the node; null: the host's name
- * @param secretFile has the cluster's secret; null: there is none
  * @param metrics the address for Prometheus; null: there are no metrics
  * @param page the address for the page that shows the cluster; null: there is none
  */
@@ -41,7 +40,7 @@ public record NodeOptions(
     @Nullable DiskOptions disk,
     @Nullable String name,
     FabricRequest fabric,
-    @Nullable Path secretFile,
+    SecretChoice secret,
     @Nullable InetSocketAddress metrics,
     @Nullable InetSocketAddress page,
     MountFlags flags) {
@@ -55,14 +54,23 @@ public record NodeOptions(
 
   /** The same options with the address that the node has found. */
   public NodeOptions listeningAt(InetSocketAddress address) {
-    return with(address, memoryBytes);
+    return with(address, memoryBytes, secret);
   }
 
   public NodeOptions lending(long bytes) {
-    return with(listen, bytes);
+    return with(listen, bytes, secret);
   }
 
-  private NodeOptions with(@Nullable InetSocketAddress address, long bytes) {
+  public NodeOptions with(SecretChoice decided) {
+    return with(listen, memoryBytes, decided);
+  }
+
+  /** Null: none is named, which in a running node means that there is no secret. */
+  public @Nullable Path secretFile() {
+    return secret.file();
+  }
+
+  private NodeOptions with(@Nullable InetSocketAddress address, long bytes, SecretChoice choice) {
     return new NodeOptions(
         mountPoint,
         metadata,
@@ -75,7 +83,7 @@ public record NodeOptions(
         disk,
         name,
         fabric,
-        secretFile,
+        choice,
         metrics,
         page,
         flags);
@@ -113,9 +121,7 @@ public record NodeOptions(
       words.addAll(List.of("--name", name));
     }
     words.addAll(fabric.commandLine());
-    if (secretFile != null) {
-      words.addAll(List.of("--secret-file", secretFile.toString()));
-    }
+    words.addAll(secret.commandLine());
     if (metrics != null) {
       words.addAll(List.of("--metrics-listen", Addresses.text(metrics)));
     }

@@ -99,6 +99,7 @@ public final class Discarding {
       }
       KeptFiles.forgetNote(state);
       Files.deleteIfExists(state.resolve(ReplicaNote.FILE));
+      Files.deleteIfExists(state.resolve(SecretNote.FILE));
       if (identity == null) {
         Files.deleteIfExists(state.resolve(Identity.FILE));
       } else {

@@ -128,6 +128,15 @@ public final class NodeState {
   }
 
   /**
+   * Whether the node of this directory has founded or joined a cluster, and still belongs to it.
+   */
+  public static boolean hasCluster(Path directory) throws IOException {
+    Identity found = Identity.find(directory, "restore it");
+    return (found != null && !found.cluster().isEmpty())
+        || ReplicaIdentity.ofMember(directory.resolve(KeptFiles.METADATA)).isPresent();
+  }
+
+  /**
    * What lets the metadata service tell a restart of this node from a clone. To be called with the
    * state directory locked.
    */

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.Optional;
 import java.util.Properties;
 import org.jspecify.annotations.Nullable;
 
@@ -96,6 +97,12 @@ public record ReplicaIdentity(
     } catch (IOException e) {
       throw new CommandException(Directories.explain(e), e);
     }
+  }
+
+  /** Empty unless the replica of this directory has founded or joined a cluster. */
+  public static Optional<ReplicaIdentity> ofMember(Path stateDirectory) throws IOException {
+    return Optional.ofNullable(read(stateDirectory.resolve(FILE)))
+        .filter(known -> !known.clusterId.isEmpty());
   }
 
   private static @Nullable ReplicaIdentity read(Path file) throws IOException {

@@ -63,9 +63,12 @@ class FabricOptionsTest {
     assertThat(request.encrypts()).isTrue();
     assertThat(request.commandLine()).contains("--encrypt");
     assertThat(parsed("--secret-file", file.toString()).encrypts()).isFalse();
-    assertThatThrownBy(() -> parsed("--encrypt"))
+    assertThatThrownBy(() -> parsed("--encrypt", "--no-secret"))
         .isInstanceOf(ParameterException.class)
-        .hasMessageContaining("give --secret-file");
+        .hasMessageContaining("leave out --no-secret");
+    assertThatThrownBy(() -> parsed("--secret-file", file.toString(), "--no-secret"))
+        .isInstanceOf(ParameterException.class)
+        .hasMessageContaining("not both");
   }
 
   @Test
@@ -85,6 +88,13 @@ class FabricOptionsTest {
         .parseArgs("--secret-file", other.toString());
     one.fabric.adopt(mount);
     assertThat(one.fabric.secretFile()).isEqualTo(other);
+  }
+
+  @Test
+  void aMountWithoutASecretIsAskedWithoutTheDefaultOne() {
+    FabricOptions options = new FabricOptions();
+    options.adopt(new HostMessages.ServiceAccess(List.of(), null, false, "SOFT", null));
+    assertThat(options.secretChoice().declined()).isTrue();
   }
 
   @Test

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.options.SecretChoice;
 import io.regionfs.data.Slot;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.mounts.OwnTmpfs;
@@ -75,7 +76,7 @@ class CheckpointerTest {
         null,
         null,
         FabricRequest.auto(),
-        null,
+        SecretChoice.UNSAID,
         null,
         null,
         MountFlags.parse(List.of("nopassthrough")));

@@ -7,6 +7,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.options.SecretChoice;
 import io.regionfs.proto.ProcessSite;
 import io.regionfs.verbs.disni.FabricRequest;
 import java.io.IOException;
@@ -49,7 +50,7 @@ class NodeStateTest {
             null,
             null,
             FabricRequest.auto(),
-            null,
+            SecretChoice.UNSAID,
             null,
             null,
             MountFlags.NONE);

@@ -160,7 +160,14 @@ public final class ClusterFixture implements AutoCloseable {
     hostsDirectory = directory.resolve("hosts");
     if (hosts == 0) {
       Path runtime = Files.createDirectory(directory.resolve("run"));
-      shell = new Shell(Map.of("REGIONFS_RUNTIME_DIR", runtime.toString()));
+      Path config = Files.createDirectory(directory.resolve("config"));
+      shell =
+          new Shell(
+              Map.of(
+                  "REGIONFS_RUNTIME_DIR",
+                  runtime.toString(),
+                  "REGIONFS_CONFIG_DIR",
+                  config.toString()));
       running = new RunningMounts(runtime);
       return;
     }
@@ -249,8 +256,9 @@ public final class ClusterFixture implements AutoCloseable {
     return Shell.words(command, SCRIPT, "exec", host, programsAsUser ? "--" : "--root");
   }
 
+  /** Without hosts, this is the default file, which the first mount makes. */
   public Path secret() {
-    return hostsDirectory.resolve("secret");
+    return (hosts == 0 ? directory.resolve("config") : hostsDirectory).resolve("secret");
   }
 
   /** The mount of a host; files there are the host's, whoever opens them. */

@@ -55,6 +55,11 @@ public final class Shell {
     }
   }
 
+  /** Has the default secret of the commands, instead of the home or /etc of who runs the tests. */
+  private static Path config() throws IOException {
+    return Files.createDirectories(TOP.resolve("target/test-config"));
+  }
+
   public Shell(Map<String, String> environment) {
     this.environment = Map.copyOf(environment);
   }
@@ -84,6 +89,7 @@ public final class Shell {
       words.add(word.toString());
     }
     ProcessBuilder builder = new ProcessBuilder(words);
+    builder.environment().put("REGIONFS_CONFIG_DIR", config().toString());
     builder.environment().putAll(environment);
     builder.environment().putIfAbsent("REGIONFS_COMPILER", "c1");
     String options = String.join(" ", DaemonAssertions.javaOptions());
