@@ -17,6 +17,7 @@ import io.regionfs.daemon.meta.ClusterBootstrap;
 import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.meta.MetadataReplica;
 import io.regionfs.daemon.meta.ReplicaRegistration;
+import io.regionfs.daemon.state.PageLink;
 import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.daemon.state.SecretNote;
 import io.regionfs.daemon.state.StateLock;
@@ -29,6 +30,7 @@ import io.regionfs.monitor.KnownPeers;
 import io.regionfs.monitor.MetadataReport;
 import io.regionfs.monitor.MetricsEndpoint;
 import io.regionfs.monitor.PageData;
+import io.regionfs.monitor.PageToken;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.rpc.RpcClient;
@@ -206,6 +208,7 @@ public final class MetaDaemon implements ServingProcess {
             transport::client);
     dispatcher.connectMetadata(bootstrap);
     lifetimes.add("listener", Listening.serve(transport, address, dispatcher));
+    new PageLink(options.stateDirectory()).forget();
     if (options.page() != null) {
       openPage(options.page(), transport);
     }
@@ -242,7 +245,8 @@ public final class MetaDaemon implements ServingProcess {
                 new MetadataReport(transport, () -> addresses, client),
                 new ManualDeployment(null)));
     PageData data = lifetimes.add("data of the page", new PageData(report));
-    lifetimes.add("page", WebPage.open(page, data, Addresses.hostName()));
+    PageToken token = new PageLink(options.stateDirectory()).publish(page);
+    lifetimes.add("page", WebPage.open(page, data, Addresses.hostName(), token));
   }
 
   /**

@@ -23,6 +23,7 @@ import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.MountDirectory;
 import io.regionfs.daemon.state.NodeState;
+import io.regionfs.daemon.state.PageLink;
 import io.regionfs.daemon.state.ReplicaNote;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.daemon.state.SecretNote;
@@ -37,7 +38,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.model.InodeId;
 import io.regionfs.monitor.MetricsEndpoint;
-import io.regionfs.monitor.WebPage;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.memory.MemoryWatch;
@@ -198,6 +198,9 @@ public final class Node implements ServingProcess {
     lifetimes.add(
         "state lock",
         succession == null ? StateLock.take(options.stateDirectory()) : succession.awaitEnd());
+    if (succession == null) {
+      new PageLink(options.stateDirectory()).forget();
+    }
     MountRecords records =
         lifetimes.add(
             "records",
@@ -602,8 +605,7 @@ public final class Node implements ServingProcess {
         beneath,
         memoryNotes,
         oldKernel,
-        openPorts,
-        WebPage.warning(options.page()));
+        openPorts);
   }
 
   @Override

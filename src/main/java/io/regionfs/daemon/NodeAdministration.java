@@ -16,21 +16,25 @@ import io.regionfs.client.Transports;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.MountedNodes;
+import io.regionfs.daemon.state.PageLink;
 import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.data.remote.RemoteRegions;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Credentials;
 import io.regionfs.monitor.ActivityReport;
+import io.regionfs.monitor.DirectoryLabels;
 import io.regionfs.monitor.KnownPeers;
 import io.regionfs.monitor.MetadataReport;
 import io.regionfs.monitor.NodeMetrics;
 import io.regionfs.monitor.PageData;
+import io.regionfs.monitor.PageToken;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.monitor.activity.ClusterActivity;
 import io.regionfs.monitor.activity.NodeActivity;
 import io.regionfs.monitor.activity.PersistReports;
 import io.regionfs.posix.DirectoriesInUse;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.posix.processes.Processes;
 import io.regionfs.rpc.RpcTransport;
@@ -44,6 +48,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -63,6 +68,9 @@ record NodeAdministration(
     List<InetSocketAddress> replicas,
     MetadataClient impatient,
     Deployment deployment) {
+  /** No file can have this owner or group. */
+  private static final Credentials STRANGER = Credentials.of(-1, -1);
+
   private static final Logger LOG = LoggerFactory.getLogger(NodeAdministration.class);
 
   /** For commands that change something. They may wait for other nodes. */
@@ -103,10 +111,13 @@ record NodeAdministration(
     ClusterActivity all = new ClusterActivity(transport, Map.of(session.node(), own));
     ActivityReport activity =
         lifetimes.add("activity of all nodes", new ActivityReport(all, peers, service, deployment));
-    metrics.observeHealth(activity::health);
+    metrics.observeHealth(
+        activity::health,
+        new DirectoryLabels(session.membership().clusterId(), this::visibleToAll));
     if (options.page() != null) {
       PageData data = lifetimes.add("data of the page", new PageData(activity));
-      lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName()));
+      PageToken token = new PageLink(options.stateDirectory()).publish(options.page());
+      lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName(), token));
     }
     UserView view = view(activity, new StatusReport(parts, activity, service));
     openToOwner(handlers(view, own.persisted()), lifetimes);
@@ -149,6 +160,15 @@ record NodeAdministration(
         List.of(
             own.stateDirectory(), own.memoryDirectory(), own.controlSocket().resolveSibling("")));
     lifetimes.add("marks for cleaners", new DirectoriesInUse(needed));
+  }
+
+  /** Whether a user who owns nothing could find a path through the mount. */
+  private Predicate<String> visibleToAll() {
+    if (!options.fuseOptions().allowOther()) {
+      return path -> false;
+    }
+    UserPaths paths = new UserPaths(impatient, STRANGER);
+    return path -> paths.maySee(NativeText.of(path));
   }
 
   /** The mount works without this socket, as it must for root of a user namespace. */

@@ -12,7 +12,6 @@ import io.regionfs.admin.CacheUse;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * The metrics of the cluster's caches and hot files. Their labels come and go, which Micrometer's
  * counters cannot do. A hot file has no path here, because everybody may read the metrics.
  */
-record CacheMetrics(Supplier<ClusterHealth> health) implements MultiCollector {
+record CacheMetrics(Supplier<ClusterHealth> health, DirectoryLabels directories)
+    implements MultiCollector {
   @Override
   public MetricSnapshots collect() {
     ClusterHealth now = health.get();
@@ -32,7 +32,10 @@ record CacheMetrics(Supplier<ClusterHealth> health) implements MultiCollector {
             cache ->
                 caches.put(
                     Labels.of(
-                        "kind", cache.kind(), "directory", Objects.toString(cache.directory(), "")),
+                        "kind",
+                        cache.kind(),
+                        "directory",
+                        cache.directory() == null ? "" : directories.of(cache.directory())),
                     cache));
     return MetricSnapshots.of(
         gauge("files", "Files in a cache of the cluster", caches, CacheUse::files),

@@ -63,10 +63,19 @@ public final class NodeMetrics {
   /**
    * @param source asks the whole cluster, once for all metrics of a scrape
    */
-  public void observeHealth(Supplier<ClusterHealth> source) {
+  public void observeHealth(Supplier<ClusterHealth> source, DirectoryLabels labels) {
+    Supplier<ClusterHealth> labelled =
+        () -> {
+          ClusterHealth found = source.get();
+          labels.update(found);
+          return found;
+        };
     RenewedValue<ClusterHealth> health =
         new RenewedValue<>(
-            source, HEALTH_FRESH, System::nanoTime, task -> DaemonThreads.execute(task, "health"));
+            labelled,
+            HEALTH_FRESH,
+            System::nanoTime,
+            task -> DaemonThreads.execute(task, "health"));
     gauge(
         "trouble",
         "1 if 'regionfs status' shows trouble",
@@ -81,8 +90,8 @@ public final class NodeMetrics {
                 h -> total(h.get().files(), kind),
                 Tags.of("state", state)));
     if (registry instanceof PrometheusMeterRegistry prometheus) {
-      prometheus.getPrometheusRegistry().register(new CacheMetrics(health::get));
-      prometheus.getPrometheusRegistry().register(new PersistMetrics(health::get));
+      prometheus.getPrometheusRegistry().register(new CacheMetrics(health::get, labels));
+      prometheus.getPrometheusRegistry().register(new PersistMetrics(health::get, labels));
     }
   }
 

@@ -17,7 +17,8 @@ import java.util.function.ToDoubleFunction;
  * The metrics of the cluster's persisted directories. A target has no label, because everybody may
  * read the metrics; a directory with several targets shows the worst.
  */
-record PersistMetrics(Supplier<ClusterHealth> health) implements MultiCollector {
+record PersistMetrics(Supplier<ClusterHealth> health, DirectoryLabels directories)
+    implements MultiCollector {
   @Override
   public MetricSnapshots collect() {
     List<Persisted> all = health.get().persisted();
@@ -32,10 +33,11 @@ record PersistMetrics(Supplier<ClusterHealth> health) implements MultiCollector 
             byDirectory(all, one -> one.time() / 1e3, Math::min)));
   }
 
-  private static Map<String, Double> byDirectory(
+  private Map<String, Double> byDirectory(
       List<Persisted> all, ToDoubleFunction<Persisted> value, BinaryOperator<Double> worse) {
     Map<String, Double> values = new TreeMap<>();
-    all.forEach(one -> values.merge(one.directory(), value.applyAsDouble(one), worse));
+    all.forEach(
+        one -> values.merge(directories.of(one.directory()), value.applyAsDouble(one), worse));
     return values;
   }
 

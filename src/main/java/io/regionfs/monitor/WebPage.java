@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
@@ -13,15 +14,17 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the page that shows the cluster. It can only be read. Everybody who can reach the address
- * can read it.
+ * Serves the page that shows the cluster. It can only be read, and only with its {@link PageToken}.
+ * The scripts and styles need none, because they are those of the jar.
  *
  * <p>The browser loads everything from here and runs only the scripts of this jar. A request whose
  * {@code Host} is a foreign name is refused: with such a name, a website could have a visitor's
@@ -43,7 +46,14 @@ public final class WebPage implements AutoCloseable {
   private static final Pattern OWN_HOST =
       Pattern.compile("(\\d+\\.\\d+\\.\\d+\\.\\d+|\\[[0-9a-fA-F:.%]+]|localhost)(:\\d+)?");
 
-  /** What the page shows, as JSON. */
+  private static final Set<String> NEED_TOKEN = Set.of("/", "/now.json", "/history.json");
+  private static final String NO_TOKEN =
+      "use the URL with its token, which was printed at the start; a node or replica also has it in"
+          + " the file page-url of its state directory";
+
+  /**
+   * What the page shows, as JSON. A {@link CommandException} tells the reader why there is none.
+   */
   public interface Source {
     /** The present. */
     String now();
@@ -54,6 +64,7 @@ public final class WebPage implements AutoCloseable {
 
   private final Source data;
   private final String hostName;
+  private final PageToken token;
   private final Map<String, File> files = new HashMap<>();
   private final HttpServer server;
   private final ExecutorService threads = DaemonThreads.pool(THREADS, "page");
@@ -68,8 +79,10 @@ public final class WebPage implements AutoCloseable {
     }
   }
 
-  private WebPage(HttpServer server, Source data, String hostName) throws IOException {
+  private WebPage(HttpServer server, Source data, String hostName, PageToken token)
+      throws IOException {
     this.server = server;
+    this.token = token;
     this.data = data;
     this.hostName = hostName.toLowerCase(Locale.ROOT);
     add("/", "text/html; charset=utf-8", "page/index.html");
@@ -98,8 +111,8 @@ public final class WebPage implements AutoCloseable {
    * @throws IOException if it cannot listen at the address
    */
   @MustBeClosed
-  public static WebPage open(InetSocketAddress address, Source data, String hostName)
-      throws IOException {
+  public static WebPage open(
+      InetSocketAddress address, Source data, String hostName, PageToken token) throws IOException {
     HttpServer server;
     try {
       server = HttpServer.create(address, 0);
@@ -112,19 +125,10 @@ public final class WebPage implements AutoCloseable {
               + " (give another --http)",
           e);
     }
-    WebPage page = new WebPage(server, data, hostName);
+    WebPage page = new WebPage(server, data, hostName, token);
     server.start();
-    LOG.info("The page is at http://{}/", Addresses.text(page.address()));
+    LOG.info("The page listens at {}", Addresses.text(page.address()));
     return page;
-  }
-
-  /** A warning if other hosts can read the page at this address; otherwise empty. */
-  public static String warning(@Nullable InetSocketAddress address) {
-    return address == null || address.getAddress().isLoopbackAddress()
-        ? ""
-        : "anyone who reaches http://"
-            + Addresses.text(address)
-            + "/ can see file names and activity, even without the cluster's secret";
   }
 
   public InetSocketAddress address() {
@@ -141,17 +145,27 @@ public final class WebPage implements AutoCloseable {
         reply(exchange, 421, TEXT, "use the IP address of this host, or its name " + hostName);
       } else if (!"GET".equals(method)) {
         reply(exchange, 405, TEXT, "only GET is answered");
+      } else if (NEED_TOKEN.contains(path) && !token.isIn(exchange.getRequestURI().toString())) {
+        reply(exchange, 403, TEXT, NO_TOKEN);
       } else if (file != null) {
         reply(exchange, 200, file.type, file.bytes);
       } else if ("/now.json".equals(path)) {
-        reply(exchange, 200, JSON, data.now());
+        replyWith(exchange, data::now);
       } else if ("/history.json".equals(path)) {
-        reply(exchange, 200, JSON, data.history());
+        replyWith(exchange, data::history);
       } else {
         reply(exchange, 404, TEXT, "only the page is here, at /");
       }
     } catch (RuntimeException e) {
-      LOG.error("Could not answer {}", exchange.getRequestURI(), e);
+      LOG.error("Could not answer {}", exchange.getRequestURI().getPath(), e);
+    }
+  }
+
+  private static void replyWith(HttpExchange exchange, Supplier<String> json) throws IOException {
+    try {
+      reply(exchange, 200, JSON, json.get());
+    } catch (CommandException e) {
+      reply(exchange, 503, TEXT, String.valueOf(e.getMessage()));
     }
   }
 

@@ -165,6 +165,16 @@ public final class JobMount implements RemoteMount {
     return builder;
   }
 
+  /** A controller that does not answer says nothing about the jobs. */
+  @Override
+  public boolean hasEnded() throws InterruptedException {
+    String states = "--states=RUNNING,SUSPENDED,STOPPED";
+    return Slurm.ask(
+            new ProcessBuilder("squeue", "--noheader", "--all", "--me", states, "--format=%A"))
+        .filter(numbers -> numbers.lines().map(String::strip).noneMatch(jobs::contains))
+        .isPresent();
+  }
+
   @Override
   public CommandException noAnswer() {
     String names = (jobs.size() == 1 ? "job " : "jobs ") + String.join(", ", jobs);

@@ -33,6 +33,11 @@ public interface RemoteMount {
   /** For a command that has found the mount on none of the hosts. */
   CommandException noAnswer();
 
+  /** Whether the filesystem is known to be gone for good. */
+  default boolean hasEnded() throws InterruptedException {
+    return false;
+  }
+
   /** Runs a command with this process's output, and returns its exit code. */
   default int run(List<String> arguments, boolean addsMount)
       throws IOException, InterruptedException {

@@ -3,7 +3,6 @@ package io.regionfs.monitor;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.regionfs.client.Addresses;
 import io.regionfs.posix.LibC;
 import java.io.File;
 import java.net.InetAddress;
@@ -71,8 +70,9 @@ class BrowserIT {
   @Test
   void fileNamesAreTextAndChartsAreDrawn() throws Exception {
     InetSocketAddress any = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
-    try (WebPage page = WebPage.open(any, new CannedData(), "host-1")) {
-      String html = look("http://" + Addresses.text(page.address()) + "/");
+    PageToken token = PageToken.random();
+    try (WebPage page = WebPage.open(any, new CannedData(), "host-1", token)) {
+      String html = look(token.url(page.address()));
       assertThat(html)
           .contains("<title>RegionFS</title>", "1 of 2 hosts up", "✕ down", "is &lt;b&gt;down&lt;")
           .contains("<bdi>/a \"b\" 'c'\\n&lt;img src=x onerror=document.title='broken'&gt;</bdi>")

@@ -9,16 +9,42 @@ import io.regionfs.admin.Persisted;
 import io.regionfs.fuse.activity.RequestCounts;
 import io.regionfs.fuse.protocol.Opcode;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class NodeMetricsTest {
+  private static final DirectoryLabels ALL_VISIBLE = new DirectoryLabels("c", () -> path -> true);
+
+  @Test
+  void aDirectoryThatNotEverybodyCanSeeHasNoName() {
+    PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+    List<CacheUse> caches =
+        Stream.of("/open", "/patients/a", "/patients/b")
+            .map(path -> new CacheUse(CacheUse.EVICTING, path, 1, 1, 1, 1, null, null, null))
+            .toList();
+    List<Persisted> persisted =
+        List.of(new Persisted("a", "/patients/c", "/t", 1, 1, 1, 1, "quiet", null));
+    new NodeMetrics(registry)
+        .observeHealth(
+            () -> new ClusterHealth(List.of(), null, caches, persisted, List.of()),
+            new DirectoryLabels("c", () -> "/open"::equals));
+
+    String metrics = registry.scrape();
+    assertThat(metrics)
+        .contains("directory=\"/open\"", "regionfs_persist_failing{directory=\"private-")
+        .doesNotContain("patients");
+    assertThat(metrics.lines().filter(line -> line.startsWith("regionfs_cache_files{"))).hasSize(3);
+    registry.close();
+  }
+
   @Test
   void cachesAndHotFilesHaveLabels() {
     PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     List<CacheUse> caches = List.of(CannedData.CACHE, CannedData.CACHE);
     new NodeMetrics(registry)
         .observeHealth(
-            () -> new ClusterHealth(List.of(), null, caches, List.of(), List.of(CannedData.USE)));
+            () -> new ClusterHealth(List.of(), null, caches, List.of(), List.of(CannedData.USE)),
+            ALL_VISIBLE);
 
     assertThat(registry.scrape())
         .containsPattern("regionfs_cache_evictions_total\\{directory=.*,kind=\"evicting\"} 9.0")
@@ -37,7 +63,8 @@ class NodeMetricsTest {
             new Persisted("a", "/ck", "/nfs/secret", 3, 4000, 1, 1, "quiet", "no space"),
             new Persisted("b", "/logs", "/nfs/logs", 1, 2000, 1, 1, "quiet", null));
     new NodeMetrics(registry)
-        .observeHealth(() -> new ClusterHealth(List.of(), null, List.of(), all, List.of()));
+        .observeHealth(
+            () -> new ClusterHealth(List.of(), null, List.of(), all, List.of()), ALL_VISIBLE);
 
     assertThat(registry.scrape())
         .contains(

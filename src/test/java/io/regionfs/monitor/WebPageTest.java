@@ -3,22 +3,27 @@ package io.regionfs.monitor;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.admin.CommandException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class WebPageTest {
-  private final WebPage page = open();
+  private static final PageToken TOKEN = PageToken.random();
+
+  private final WebPage page = open(new CannedData());
 
   @SuppressWarnings("MustBeClosedChecker") // close() closes it
-  private static WebPage open() {
+  private static WebPage open(WebPage.Source data) {
     try {
       return WebPage.open(
-          new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), new CannedData(), "Host-1");
+          new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), data, "Host-1", TOKEN);
     } catch (IOException e) {
       throw new IllegalStateException(e);
     }
@@ -29,8 +34,17 @@ class WebPageTest {
     page.close();
   }
 
-  /** Java's own clients do not let the Host be chosen. */
   private String ask(String method, String path, String host) throws IOException {
+    return ask(page, method, path + queryOf(TOKEN), host);
+  }
+
+  private String queryOf(PageToken token) {
+    return "?" + URI.create(token.url(page.address())).getQuery();
+  }
+
+  /** Java's own clients do not let the Host be chosen. */
+  private static String ask(WebPage page, String method, String path, String host)
+      throws IOException {
     try (Socket socket = new Socket(page.address().getAddress(), page.address().getPort())) {
       String request =
           method + " " + path + " HTTP/1.1\r\nHost: " + host + "\r\nConnection: close\r\n\r\n";
@@ -72,15 +86,44 @@ class WebPageTest {
     assertThat(ask("POST", "/now.json", "localhost")).startsWith("HTTP/1.1 405");
     assertThat(ask("GET", "/../page.js", "localhost")).startsWith("HTTP/1.1 404");
     assertThat(ask("GET", "/other", "localhost")).startsWith("HTTP/1.1 404");
-    assertThatThrownBy(() -> WebPage.open(page.address(), new CannedData(), "x").close())
+    assertThatThrownBy(() -> WebPage.open(page.address(), new CannedData(), "x", TOKEN).close())
         .hasMessageContainingAll("cannot listen", "--http");
   }
 
   @Test
-  void whoOpensItToOthersIsTold() throws Exception {
-    assertThat(WebPage.warning(null)).isEmpty();
-    assertThat(WebPage.warning(page.address())).isEmpty();
-    InetAddress other = InetAddress.getByAddress(new byte[] {10, 0, 0, 1});
-    assertThat(WebPage.warning(new InetSocketAddress(other, 80))).contains("http://10.0.0.1:80/");
+  void withoutTheTokenNothingIsShown() throws Exception {
+    String right = queryOf(TOKEN);
+    for (String path : List.of("/", "/now.json", "/history.json", "/%6eow.json")) {
+      for (String query :
+          List.of(
+              "", "?token=", queryOf(PageToken.random()), right + "0", right.substring(0, 20))) {
+        assertThat(ask(page, "GET", path + query, "localhost"))
+            .startsWith("HTTP/1.1 403")
+            .contains("use the URL with its token")
+            .doesNotContain("hosts");
+      }
+      assertThat(ask("GET", path, "localhost")).startsWith("HTTP/1.1 200");
+    }
+  }
+
+  @Test
+  void aClusterThatIsGoneIsExplained() throws Exception {
+    WebPage.Source gone =
+        new WebPage.Source() {
+          @Override
+          public String now() {
+            throw new CommandException("the job has ended");
+          }
+
+          @Override
+          public String history() {
+            return now();
+          }
+        };
+    try (WebPage ofJob = open(gone)) {
+      assertThat(ask(ofJob, "GET", "/now.json" + queryOf(TOKEN), "localhost"))
+          .startsWith("HTTP/1.1 503")
+          .contains("the job has ended");
+    }
   }
 }

@@ -53,7 +53,7 @@ class UpIT {
           regionfs status; regionfs top -b -n 1 "$m/small"; regionfs du --json "$m/small"
           regionfs top --http 127.0.0.1:7480 >page & until [ -s page ] || ! kill -0 $!; do sleep 0.1; done
           for data in now history; do
-            exec 3<>/dev/tcp/127.0.0.1/7480; printf 'GET /%s.json HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n' $data >&3
+            exec 3<>/dev/tcp/127.0.0.1/7480; printf 'GET /%s.json%s HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n' $data "$(grep -o '?token=[0-9a-f]*' page)" >&3
             head -n 1 <&3
           done; kill $!""";
       assertThat(hosts.on("login", "set -e\n" + ODD + watch).succeeded().out())

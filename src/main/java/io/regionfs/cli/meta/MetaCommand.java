@@ -10,6 +10,7 @@ import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.cli.process.DaemonRunner;
+import io.regionfs.cli.process.PageAnnouncement;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.MetaDaemon;
 import io.regionfs.daemon.OpenPorts;
@@ -20,7 +21,6 @@ import io.regionfs.daemon.state.SecretNote;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.SocketName;
 import io.regionfs.model.UserInput;
-import io.regionfs.monitor.WebPage;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;
@@ -169,8 +169,8 @@ public final class MetaCommand implements Callable<Integer> {
       names = "--http",
       paramLabel = "IP:PORT",
       description =
-          "Serve a web page about the cluster at this address. Anyone who reaches the port"
-              + " can read it. Default: no page.")
+          "Serve a web page about the cluster at this address. Its URL has a token, and is"
+              + " printed. Default: no page.")
   private @Nullable String page;
 
   @Option(
@@ -211,7 +211,7 @@ public final class MetaCommand implements Callable<Integer> {
             OpenPorts.warning(
                 SocketName.resolve(options.listen()).getAddress(), ClusterSecret.none()));
       }
-      warn(WebPage.warning(options.page()));
+      PageAnnouncement.print(state, out);
     }
     return ExitCodes.DONE;
   }

@@ -13,6 +13,7 @@ import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.WorkDisplay;
 import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.cli.process.DaemonRunner;
+import io.regionfs.cli.process.PageAnnouncement;
 import io.regionfs.cli.process.ThisProgram;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.ServiceProbe;
@@ -211,8 +212,8 @@ public final class MountCommand implements Callable<Integer> {
       names = "--http",
       paramLabel = "IP:PORT",
       description =
-          "Serve a web page about the cluster at this address. Anyone who reaches the port"
-              + " can read it. Default: no page.")
+          "Serve a web page about the cluster at this address. Its URL has a token, and is"
+              + " printed. Default: no page.")
   private @Nullable String page;
 
   @Option(
@@ -298,6 +299,9 @@ public final class MountCommand implements Callable<Integer> {
     }
     if (!remark.isEmpty()) {
       say(remark);
+    }
+    if (spec != null) {
+      PageAnnouncement.print(state, spec.commandLine().getOut());
     }
     return ExitCodes.DONE;
   }

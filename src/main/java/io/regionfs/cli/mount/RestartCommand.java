@@ -7,6 +7,7 @@ import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.lookup.Deployments;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
+import io.regionfs.cli.process.PageAnnouncement;
 import io.regionfs.cli.process.ThisProgram;
 import io.regionfs.cli.status.StatusText;
 import io.regionfs.daemon.state.RunningMounts;
@@ -100,13 +101,15 @@ public final class RestartCommand implements Callable<Integer> {
     Restarted report = new Restarted(after.mountPoint().toString(), after.pid(), now.version());
     json.print(
         report,
-        out ->
-            out.println(
-                report.mountPoint
-                    + " is served by process "
-                    + report.pid
-                    + ", version "
-                    + StatusText.version(report.version)));
+        out -> {
+          out.println(
+              report.mountPoint
+                  + " is served by process "
+                  + report.pid
+                  + ", version "
+                  + StatusText.version(report.version));
+          PageAnnouncement.print(after.stateDirectory(), out);
+        });
     return ExitCodes.DONE;
   }
 

@@ -10,7 +10,9 @@ import io.regionfs.model.FsException;
 import io.regionfs.posix.processes.ServiceNotification;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.lang.management.ManagementFactory;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -68,6 +70,8 @@ public final class DaemonRunner {
     if (inBackground) {
       BackgroundProcess.ready(service.remark());
     } else {
+      PageAnnouncement.print(
+          stateDirectory, new PrintWriter(System.out, true, StandardCharsets.UTF_8));
       ServiceNotification.ready();
     }
     try {

@@ -88,7 +88,8 @@ public final class TopCommand implements Callable<Integer> {
   @Option(
       names = HTTP,
       paramLabel = "IP:PORT",
-      description = "Serve the web page at this address instead, such as 127.0.0.1:7480.")
+      description =
+          "Serve the web page at this address instead, such as 127.0.0.1:7480, and print its URL.")
   private @Nullable String page;
 
   @Option(names = PAGE_DATA, hidden = true, description = "Used by --http on another host.")
@@ -142,7 +143,7 @@ public final class TopCommand implements Callable<Integer> {
         remote.isPresent()
             ? new TopPage.OfCluster(remote.get(), paths)
             : new TopPage.OfNode(ChosenMount.of(directory).control());
-    TopPage.serve(address, data, command.getOut(), command.getErr());
+    TopPage.serve(address, data, command.getOut());
   }
 
   private static boolean isDumb() {

@@ -6,6 +6,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.Json;
 import io.regionfs.client.Addresses;
 import io.regionfs.monitor.PageData;
+import io.regionfs.monitor.PageToken;
 import io.regionfs.monitor.RetainedHistory;
 import io.regionfs.monitor.WebPage;
 import io.regionfs.temporary.RemoteMount;
@@ -13,7 +14,6 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintWriter;
-import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -32,6 +32,7 @@ final class TopPage {
   private static final Logger LOG = LoggerFactory.getLogger(TopPage.class);
   private static final String NOW = "now";
   private static final String HISTORY = "history";
+  private static final String ENDED = "The job has ended, and its filesystem with it";
 
   private TopPage() {}
 
@@ -53,6 +54,8 @@ final class TopPage {
     private final RemoteMount cluster;
     private final List<Path> paths;
     private @Nullable Process remote;
+    private boolean ended;
+    private long nextAttempt = System.nanoTime();
 
     /**
      * @param paths the one that the user has given, or none
@@ -72,25 +75,42 @@ final class TopPage {
       return ask(HISTORY);
     }
 
+    synchronized boolean hasEnded() {
+      return ended;
+    }
+
     private synchronized String ask(String question) {
+      Optional<String> answer = remote == null ? Optional.empty() : ask(remote, question);
+      if (answer.isEmpty() && !ended && System.nanoTime() - nextAttempt >= 0) {
+        answer = reconnect(question);
+      }
+      return answer.orElseThrow(() -> ended ? new CommandException(ENDED) : cluster.noAnswer());
+    }
+
+    /** After a failure there is a pause, because each attempt is a job step or a login. */
+    private Optional<String> reconnect(String question) {
+      List<String> words = new ArrayList<>(List.of("top", TopCommand.PAGE_DATA));
+      paths.forEach(path -> words.add(path.toString()));
       try {
-        Optional<String> answer = remote == null ? Optional.empty() : ask(remote, question);
-        List<String> words = new ArrayList<>(List.of("top", TopCommand.PAGE_DATA));
-        paths.forEach(path -> words.add(path.toString()));
-        for (String host : cluster.hosts()) {
-          if (answer.isEmpty()) {
-            remote =
-                cluster
-                    .commandOn(host, words, paths.isEmpty(), RemoteMount.Input.PIPE)
-                    .redirectError(ProcessBuilder.Redirect.INHERIT)
-                    .start();
-            answer = ask(remote, question);
+        ended = remote != null && cluster.hasEnded();
+        for (String host : ended ? List.<String>of() : cluster.hosts()) {
+          remote =
+              cluster
+                  .commandOn(host, words, paths.isEmpty(), RemoteMount.Input.PIPE)
+                  .redirectError(ProcessBuilder.Redirect.INHERIT)
+                  .start();
+          Optional<String> answer = ask(remote, question);
+          if (answer.isPresent()) {
+            return answer;
           }
         }
-        return answer.orElseThrow(cluster::noAnswer);
       } catch (IOException e) {
-        throw new UncheckedIOException(e);
+        throw new CommandException("cannot reach a host of the cluster: " + e.getMessage(), e);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt(); // the page is being closed
       }
+      nextAttempt = System.nanoTime() + PageData.PERIOD.toNanos();
+      return Optional.empty();
     }
 
     /** Empty if the command has ended. Other lines than JSON are those of a login script. */
@@ -110,31 +130,29 @@ final class TopPage {
     }
   }
 
-  /** Serves until the process is ended. */
-  static void serve(
-      InetSocketAddress address, WebPage.Source data, PrintWriter out, PrintWriter err)
+  /** Serves until the process is ended, or the job whose page it is. */
+  static void serve(InetSocketAddress address, WebPage.Source data, PrintWriter out)
       throws IOException, InterruptedException {
     var unused = data.now(); // a cluster that does not answer is reported here, not in the browser
     RetainedHistory retained = new RetainedHistory(data);
     collect(retained);
-    try (WebPage page = WebPage.open(address, retained, Addresses.hostName())) {
-      if (!WebPage.warning(address).isEmpty()) {
-        err.println("regionfs top: " + WebPage.warning(address));
-        err.flush();
-      }
-      out.println("The page is at http://" + Addresses.text(page.address()) + "/ until Ctrl-C");
+    PageToken token = PageToken.random();
+    try (WebPage page = WebPage.open(address, retained, Addresses.hostName(), token)) {
+      out.println("The page is at " + token.url(page.address()) + " until Ctrl-C");
       out.flush();
-      while (true) {
+      while (!(data instanceof OfCluster cluster && cluster.hasEnded())) {
         Thread.sleep(PageData.PERIOD.toMillis());
         collect(retained);
       }
+      out.println(ENDED);
+      out.flush();
     }
   }
 
   private static void collect(RetainedHistory history) {
     try {
       history.collect();
-    } catch (CommandException | UncheckedIOException | IllegalArgumentException e) {
+    } catch (CommandException | IllegalArgumentException e) {
       LOG.debug("No new history; the page says so if the cluster does not answer", e);
     }
   }

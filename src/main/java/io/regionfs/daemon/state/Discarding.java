@@ -100,6 +100,7 @@ public final class Discarding {
       KeptFiles.forgetNote(state);
       Files.deleteIfExists(state.resolve(ReplicaNote.FILE));
       Files.deleteIfExists(state.resolve(SecretNote.FILE));
+      new PageLink(state).forget();
       if (identity == null) {
         Files.deleteIfExists(state.resolve(Identity.FILE));
       } else {

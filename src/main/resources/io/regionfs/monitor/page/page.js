@@ -272,13 +272,15 @@ function follow(address, millis, show) {
   const next = async () => {
     if (!document.hidden) {
       try {
-        const answer = await fetch(address);
-        if (!answer.ok) throw new Error(`answer ${answer.status}`);
+        const answer = await fetch(address + location.search); // with the token
+        if (!answer.ok) throw new Error((await answer.text()).trim(), {cause: 'refused'});
         show(await answer.json());
         find('stale').hidden = true;
       } catch (failure) {
         find('stale').hidden = false;
-        find('stale').textContent = `The process that serves this page does not answer: what you see is out of date. (${failure.message})`;
+        find('stale').textContent = failure.cause === 'refused'
+          ? `What you see is out of date: ${failure.message}`
+          : `The process that serves this page does not answer: what you see is out of date. (${failure.message})`;
       }
     }
     setTimeout(next, millis);
