@@ -41,7 +41,7 @@ public record NodeStatus(
   /**
    * The node that answers.
    *
-   * @param openToAll whether other hosts reach its ports without proving anything
+   * @param openToAll whether others reach its ports without proving anything
    * @param filesAtHome how files whose home is this node are served, for display
    * @param compiler the best that its JVM uses: C2, C1 or none; null before 0.6.0
    */

@@ -4,6 +4,7 @@ import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.UserLabel;
 import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -81,9 +82,9 @@ public record DefaultSecret(UserLabel user, Path file, List<Path> substitutes) {
   }
 
   /** An NFS client remembers that a name is missing, until the directory is opened. */
+  @SuppressWarnings("try") // opening it is all that is needed
   private boolean hasJustAppeared() {
-    try {
-      Files.newDirectoryStream(file.resolveSibling(".")).close();
+    try (DirectoryStream<Path> unused = Files.newDirectoryStream(file.resolveSibling("."))) {
       return Files.exists(file);
     } catch (IOException e) {
       return false;
@@ -92,7 +93,8 @@ public record DefaultSecret(UserLabel user, Path file, List<Path> substitutes) {
 
   /**
    * Of processes that call this at the same time, also on hosts that share a home, all get the same
-   * secret.
+   * secret. A substitute is copied to {@link #file} once that is possible, so that those hosts find
+   * it.
    *
    * @throws IOException if it can be made nowhere
    */
@@ -100,11 +102,14 @@ public record DefaultSecret(UserLabel user, Path file, List<Path> substitutes) {
     List<String> failures = new ArrayList<>();
     for (Path place : Stream.concat(Stream.of(file), substitutes.stream()).distinct().toList()) {
       Optional<Path> found = find();
-      if (found.isPresent()) {
+      if (found.filter(one -> one.equals(file) || one.equals(place)).isPresent()) {
         return found.get();
       }
       try {
-        make(place);
+        make(place, found.orElse(null));
+        if (find().filter(place::equals).isPresent()) {
+          return place;
+        }
       } catch (IOException e) {
         LOG.info("Cannot make the secret {}: {}", place, e.toString());
         failures.add(e.getMessage());
@@ -134,11 +139,15 @@ public record DefaultSecret(UserLabel user, Path file, List<Path> substitutes) {
   }
 
   /** A link is atomic on NFS too, replaces nothing, and shows no file that is half written. */
-  private static void make(Path place) throws IOException {
+  private static void make(Path place, @Nullable Path original) throws IOException {
     makeDirectoryOf(place);
     Path draft = place.resolveSibling("." + place.getFileName() + "." + UUID.randomUUID());
     try {
-      SecretFile.create(draft);
+      if (original == null) {
+        SecretFile.create(draft);
+      } else {
+        DurableFiles.sync(Files.copy(original, draft));
+      }
       SecretFile.check(draft); // some filesystems ignore the mode
       Files.createLink(place, draft);
       DurableFiles.sync(place.resolveSibling("."));

@@ -6,8 +6,8 @@ public enum Refusal {
   NO_PROOF(
       1,
       "it demands the cluster's secret: copy ~/.config/regionfs/secret (root's is"
-          + " /etc/regionfs/secret) from one of its hosts to the same path here with 'scp -p', or"
-          + " give --secret-file or set REGIONFS_SECRET_FILE",
+          + " /etc/regionfs/secret; 'regionfs doctor' names the file) from one of its hosts to"
+          + " the same path here with 'scp -p', or give --secret-file or set REGIONFS_SECRET_FILE",
       "it knows no secret"),
 
   WRONG_PROOF(

@@ -93,6 +93,17 @@ class DefaultSecretTest {
   }
 
   @Test
+  void aHomeThatIsBackGetsTheSecretOfTheSubstitute() throws IOException {
+    Path substitute = directory.resolve("substitute");
+    SecretFile.create(substitute);
+    Path file = directory.resolve("home/secret");
+    assertThat(new DefaultSecret(SELF, file, List.of(substitute)).findOrMake())
+        .isEqualTo(file)
+        .hasSameBinaryContentAs(substitute);
+    SecretFile.check(file);
+  }
+
+  @Test
   void aSubstituteOfAnotherUserIsNeverUsed() throws IOException {
     Path planted = directory.resolve("planted");
     SecretFile.create(planted);
