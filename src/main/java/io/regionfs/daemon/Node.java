@@ -599,13 +599,7 @@ public final class Node implements ServingProcess {
   @Override
   public String remark() {
     String beneath = mount == null ? "" : mount.remark();
-    return joined(
-        lostMemory,
-        remark,
-        beneath,
-        memoryNotes,
-        oldKernel,
-        openPorts);
+    return joined(lostMemory, remark, beneath, memoryNotes, oldKernel, openPorts);
   }
 
   @Override
