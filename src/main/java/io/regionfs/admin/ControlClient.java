@@ -81,7 +81,7 @@ public record ControlClient(Path socket, long pid, Path mountPoint, Path stateDi
    */
   public String pathInMount(Path path) {
     // A container may have only a subdirectory.
-    Path root = usesMount() ? MountTable.rootOf(mountPoint) : Path.of("/");
+    Path root = MountTable.rootOf(mountPoint);
     return new String(
         root.resolve(mountPoint.relativize(path)).toString().getBytes(StandardCharsets.UTF_8),
         StandardCharsets.ISO_8859_1);

@@ -28,6 +28,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -104,14 +105,19 @@ public final class ControlServer implements AutoCloseable {
   /**
    * A socket for all users of this host.
    *
-   * @param handlers for the user who has connected; it must not wait
+   * @param handlers for the user and the process that has connected; it must not wait
    */
   @MustBeClosed
   public static ControlServer forAllUsers(
-      Environment clock, Path socket, Function<Credentials, List<Handler<?, ?>>> handlers)
+      Environment clock,
+      Path socket,
+      BiFunction<Credentials, Integer, List<Handler<?, ?>>> handlers)
       throws IOException {
     return new ControlServer(
-        clock, socket, client -> handlers.apply(PeerCredentials.of(client)), PUBLIC);
+        clock,
+        socket,
+        client -> handlers.apply(PeerCredentials.of(client), PeerCredentials.processOf(client)),
+        PUBLIC);
   }
 
   private ControlServer(Environment clock, Path socket, Audience audience, Limits limits)
@@ -226,10 +232,12 @@ public final class ControlServer implements AutoCloseable {
     return line.toString();
   }
 
-  /** A second way to this server's threads, with handlers of its own. */
-  public MountChannel throughMount(List<Handler<?, ?>> handlers) {
+  /** A second way to this server's threads, with handlers for each sender. */
+  public MountChannel throughMount(Function<MountChannel.Sender, List<Handler<?, ?>>> audience) {
     return new MountChannel(
-        line -> {
+        (line, sender) -> {
+          // Now, while the sender waits: later another thread may have its number.
+          List<Handler<?, ?>> handlers = audience.apply(sender);
           try {
             return CompletableFuture.supplyAsync(
                 () -> reply(line, handlers, timeout -> {}), answering);

@@ -2,6 +2,7 @@ package io.regionfs.admin;
 
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.mounts.MountTable;
@@ -17,8 +18,8 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -26,21 +27,23 @@ import org.jspecify.annotations.Nullable;
 /**
  * Carries the lines of the control socket through the mount, for commands that do not see the
  * socket. Each step is a getxattr(2), which works in all namespaces and on read-only mounts, and
- * takes no lock. No step waits, and each can be repeated. After a prefix, the names are:
+ * takes no lock. No step waits for the command, and each can be repeated. After a prefix, the names
+ * are:
  *
  * <pre>
  * ID:OFFSET:BASE64  a piece of the request
  * ID:OFFSET         starts the command; the value is a piece of the reply, or empty until there is one
  * </pre>
  *
- * <p>Only the node's user is answered. Root's prefix is in the namespace {@code trusted}, for which
- * the kernel demands CAP_SYS_ADMIN: root of a container must not command the host's node. An object
- * is the node's end. Thread-safe.
+ * <p>Only the node's user is answered, and only as far as the {@link Sender} sees the mount. Root's
+ * prefix is in the namespace {@code trusted}, for which the kernel demands CAP_SYS_ADMIN: root of a
+ * container must not command the host's node. An object is the node's end. Thread-safe.
  */
 public final class MountChannel {
   /** In Base64 and with the other fields, it fits into the 255 bytes of a name. */
   private static final int REQUEST_PIECE = 144;
 
+  private static final int LONGEST_REQUEST = 4 << 20;
   private static final int REPLY_PIECE = 32 << 10;
   private static final long LONGEST_POLL_MILLIS = 50;
   private static final Duration ABANDONED = Duration.ofMinutes(10);
@@ -52,19 +55,27 @@ public final class MountChannel {
     byte[] get(String name) throws IOException;
   }
 
+  /**
+   * Who has started a command, as the kernel has told it.
+   *
+   * @param inode whose attribute was read
+   * @param thread it waits for the step's answer; 0 if this node does not see it
+   */
+  public record Sender(InodeId inode, int thread) {}
+
   private static final class Exchange {
     final ByteArrayOutputStream request = new ByteArrayOutputStream();
     @Nullable CompletableFuture<byte[]> reply;
     long usedNanos;
   }
 
-  private final Function<String, CompletableFuture<String>> commands;
+  private final BiFunction<String, Sender, CompletableFuture<String>> commands;
   private final Map<String, Exchange> exchanges = new HashMap<>();
 
   /**
    * @param commands gives the reply to a request, and does not wait
    */
-  MountChannel(Function<String, CompletableFuture<String>> commands) {
+  MountChannel(BiFunction<String, Sender, CompletableFuture<String>> commands) {
     this.commands = commands;
   }
 
@@ -73,16 +84,21 @@ public final class MountChannel {
   }
 
   /** The value for a name without its prefix. */
-  public synchronized byte[] answer(String name) {
+  public synchronized byte[] answer(String name, InodeId inode, int thread) {
     Matcher step = STEP.matcher(name);
     if (!step.matches()) {
       throw new FsException(Errno.EINVAL, "no step of a command");
     }
     int offset = Integer.parseInt(step.group(2));
     boolean writes = step.group(3) != null;
-    Exchange exchange = find(step.group(1), writes && offset == 0);
+    String id = inode.value() + ":" + step.group(1); // no other directory's view gets the reply
+    Exchange exchange = find(id, writes && offset == 0);
     if (!writes) {
-      return read(step.group(1), exchange, offset);
+      return read(id, exchange, offset, new Sender(inode, thread));
+    }
+    if (offset > LONGEST_REQUEST) {
+      exchanges.remove(id);
+      throw new FsException(Errno.E2BIG, "the request is too long");
     }
     try {
       if (offset == exchange.request.size()) {
@@ -112,11 +128,11 @@ public final class MountChannel {
   }
 
   /** A read at the end of the reply ends the exchange. */
-  private byte[] read(String id, Exchange exchange, int offset) {
+  private byte[] read(String id, Exchange exchange, int offset, Sender sender) {
     if (exchange.reply == null) {
       exchange.reply =
           commands
-              .apply(exchange.request.toString(StandardCharsets.UTF_8))
+              .apply(exchange.request.toString(StandardCharsets.UTF_8), sender)
               .thenApply(line -> (line + "\n").getBytes(StandardCharsets.UTF_8));
     }
     byte[] reply = exchange.reply.getNow(new byte[0]);

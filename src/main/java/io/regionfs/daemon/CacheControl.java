@@ -58,13 +58,18 @@ public record CacheControl(
 
   ControlCommand.Empty add(CacheMessages.Add request) {
     if (isOtherDirectory(request)) {
-      throw new CommandException(
-          request.origin()
-              + " is another directory for the node than for this command, as in a container: give a path that is the same on the host");
+      throw otherDirectory(request.origin());
     }
     return add(request, reader(request.user()));
   }
 
+  static CommandException otherDirectory(String origin) {
+    return new CommandException(
+        origin
+            + " is another directory for the node than for this command, or has other mounts below it, as in a container: give a path that is the same on the host");
+  }
+
+  /** Helps a container that has the owner's socket. {@link CallerView} checks all others. */
   private static boolean isOtherDirectory(CacheMessages.Add request) {
     try {
       Long meant = request.originInode();

@@ -1,7 +1,6 @@
 package io.regionfs.daemon;
 
 import io.micrometer.core.instrument.MeterRegistry;
-import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ControlServer;
 import io.regionfs.admin.Deployment;
@@ -36,6 +35,8 @@ import io.regionfs.monitor.activity.PersistReports;
 import io.regionfs.posix.DirectoriesInUse;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.posix.mounts.MountView;
+import io.regionfs.posix.processes.ActingUser;
 import io.regionfs.posix.processes.Processes;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.Environment;
@@ -120,37 +121,40 @@ record NodeAdministration(
       lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName(), token));
     }
     UserView view = view(activity, new StatusReport(parts, activity, service));
-    openToOwner(handlers(view, own.persisted()), lifetimes);
+    List<ControlServer.Handler<?, ?>> handlers = handlers(view, own.persisted());
+    ControlServer server =
+        lifetimes.add("control", new ControlServer(parts.entry().controlSocket(), handlers));
     keepCleanersAway(lifetimes);
-    if (Processes.ownUser() == 0) {
-      openToUsers(view, lifetimes);
+    MountTable.Mount mount =
+        MountTable.now().at(options.mountPoint()).filter(MountTable.Mount::isRegionFs).orElse(null);
+    if (mount != null) {
+      openThroughMount(server, handlers, view, mount);
+      if (Processes.ownUser() == 0) {
+        openToUsers(view, mount, lifetimes);
+      }
     }
   }
 
-  private void openToOwner(List<ControlServer.Handler<?, ?>> handlers, Lifetimes lifetimes)
-      throws IOException {
-    ControlServer server =
-        lifetimes.add("control", new ControlServer(parts.entry().controlSocket(), handlers));
-    // A restart names a program, which a container must not choose for its host.
-    List<ControlServer.Handler<?, ?>> limited =
-        new ArrayList<>(
-            List.of(refused(ControlCommand.RESTART), refused(ControlCommand.HAND_OVER)));
-    limited.addAll(handlers);
-    int user = Processes.ownUser();
+  private void openThroughMount(
+      ControlServer server,
+      List<ControlServer.Handler<?, ?>> owner,
+      UserView view,
+      MountTable.Mount mount) {
+    MountCommands commands =
+        new MountCommands(owner, parts.entry().controlSocket(), view, parts.caches());
+    MetadataClient metadata = view.tree().metadata();
+    Credentials user = ActingUser.own();
+    MountChannel channel =
+        server.throughMount(
+            sender -> {
+              MountView mounts = CallerView.mountsOf(sender.thread());
+              CallerView seen = new CallerView(metadata, mounts, mount.device(), sender.inode());
+              return commands.handlers(new UserPaths(metadata, user, seen));
+            });
     parts
         .mount()
         .control()
-        .listen(MountChannel.prefix(user == 0), user, server.throughMount(limited)::answer);
-  }
-
-  private <Q, R> ControlServer.Handler<Q, R> refused(ControlCommand<Q, R> command) {
-    return on(
-        command,
-        request -> {
-          throw new CommandException(
-              "a restart needs the node's socket %s: run this outside of any container, or mount again if that file is gone"
-                  .formatted(parts.entry().controlSocket()));
-        });
+        .listen(MountChannel.prefix(user.uid() == 0), user.uid(), channel::answer);
   }
 
   private void keepCleanersAway(Lifetimes lifetimes) {
@@ -172,27 +176,27 @@ record NodeAdministration(
   }
 
   /** The mount works without this socket, as it must for root of a user namespace. */
-  private void openToUsers(UserView view, Lifetimes lifetimes) {
-    MountTable.Mount mount =
-        MountTable.now().at(options.mountPoint()).filter(MountTable.Mount::isRegionFs).orElse(null);
+  private void openToUsers(UserView view, MountTable.Mount mount, Lifetimes lifetimes) {
+    MetadataClient metadata = view.tree().metadata();
     try {
-      if (mount != null) {
-        lifetimes.add(
-            "control for users",
-            ControlServer.forAllUsers(
-                parts.session().transports().environment(),
-                PublicSockets.prepare(mount),
-                user -> handlersOf(user, view)));
-      }
+      lifetimes.add(
+          "control for users",
+          ControlServer.forAllUsers(
+              parts.session().transports().environment(),
+              PublicSockets.prepare(mount),
+              (user, process) -> {
+                CallerView seen =
+                    new CallerView(metadata, CallerView.mountsOf(process), mount.device(), null);
+                return handlersOf(new UserPaths(metadata, user, seen), view);
+              }));
     } catch (IOException e) {
       LOG.info("Other users cannot run commands on this mount: {}", Directories.explain(e));
     }
   }
 
-  private List<ControlServer.Handler<?, ?>> handlersOf(Credentials user, UserView view) {
-    UserCaches caches =
-        new UserCaches(parts.caches(), user, new UserPaths(view.tree().metadata(), user));
-    return Stream.concat(view.handlers(user).stream(), caches.handlers().stream()).toList();
+  private List<ControlServer.Handler<?, ?>> handlersOf(UserPaths paths, UserView view) {
+    UserCaches caches = new UserCaches(parts.caches(), paths);
+    return Stream.concat(view.handlers(paths).stream(), caches.handlers().stream()).toList();
   }
 
   private UserView view(ActivityReport activity, StatusReport status) {
@@ -272,7 +276,12 @@ record NodeAdministration(
         on(ControlCommand.CACHE_LIST, unused -> parts.caches().list()),
         on(ControlCommand.CACHE_REMOVE, parts.caches()::remove),
         on(ControlCommand.TREE, tree::list),
-        on(ControlCommand.ABSENT_HOLDER, request -> tree.absentHolder(request, Credentials.root())),
+        on(
+            ControlCommand.ABSENT_HOLDER,
+            request ->
+                tree.absentHolder(
+                    request,
+                    new UserPaths(ofCommands, Credentials.root(), CallerView.whole(ofCommands)))),
         on(ControlCommand.MISSING, tree::missing),
         on(ControlCommand.HOSTS, unused -> tree.hosts()),
         on(ControlCommand.HOST_FORGET, request -> tree.forget(request, deployment)),

@@ -10,7 +10,6 @@ import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.AbsentHolderException;
-import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -116,9 +115,8 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
         directory, name.toString(StandardCharsets.ISO_8859_1), refusal.host());
   }
 
-  FileMessages.AbsentHolder absentHolder(FileMessages.FindAbsentHolder request, Credentials user) {
-    return new FileMessages.AbsentHolder(
-        new UserPaths(metadata, user).absentHolder(Objects.toString(request.path(), "")));
+  FileMessages.AbsentHolder absentHolder(FileMessages.FindAbsentHolder request, UserPaths paths) {
+    return new FileMessages.AbsentHolder(paths.absentHolder(Objects.toString(request.path(), "")));
   }
 
   private DirectoryPage page(InodeId directory, long after) {

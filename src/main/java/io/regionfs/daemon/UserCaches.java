@@ -10,22 +10,24 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * Answers the commands about caches of an ordinary user on root's mount. The origin is read with
- * the rights that the user's process had, and a user changes no cache of another.
+ * Answers the commands about caches of an ordinary user on root's mount, and of a container that
+ * sees a part of a mount. The origin is read with the rights that the user's process had, and a
+ * user changes no cache of another.
  */
-record UserCaches(CacheControl control, Credentials user, UserPaths paths) {
+record UserCaches(CacheControl control, UserPaths paths) {
   List<ControlServer.Handler<?, ?>> handlers() {
     return List.of(
         new ControlServer.Handler<>(ControlCommand.CACHE_ADD, this::add),
         new ControlServer.Handler<>(ControlCommand.CACHE_OPTIONS, this::addOptions),
-        new ControlServer.Handler<>(
-            ControlCommand.CACHE_LOGIN, login -> control.login(login, user)),
+        new ControlServer.Handler<>(ControlCommand.CACHE_LOGIN, this::login),
         new ControlServer.Handler<>(ControlCommand.CACHE_REFRESH, this::refresh),
         new ControlServer.Handler<>(ControlCommand.CACHE_REMOVE, this::remove),
         new ControlServer.Handler<>(ControlCommand.CACHE_LIST, unused -> list()));
   }
 
   ControlCommand.Empty add(CacheMessages.Add request) {
+    Credentials user = paths.user();
+    checkView(request, paths.view());
     if (request.user() != null && request.user().intValue() != user.uid()) {
       throw new CommandException("permission denied: only root can name another user");
     }
@@ -33,6 +35,18 @@ record UserCaches(CacheControl control, Credentials user, UserPaths paths) {
       throw new CommandException("permission denied: the directory has to be your own");
     }
     return control.add(request, user);
+  }
+
+  static void checkView(CacheMessages.Add request, CallerView view) {
+    view.checkChange(request.directory());
+    if (request.bucket() == null) {
+      view.checkOrigin(request.origin());
+    }
+  }
+
+  private CacheMessages.LoggedIn login(CacheMessages.Login request) {
+    paths.view().checkChange(request.directory());
+    return control.login(request, paths.user());
   }
 
   ControlCommand.Empty addOptions(CacheMessages.Options request) {
@@ -51,7 +65,8 @@ record UserCaches(CacheControl control, Credentials user, UserPaths paths) {
   }
 
   private void checkOwn(long top) {
-    if (control.recordOf(new InodeId(top)).getReader().getUid() != user.uid()) {
+    paths.view().checkChange(top);
+    if (control.recordOf(new InodeId(top)).getReader().getUid() != paths.user().uid()) {
       throw new CommandException("permission denied: another user has added this cache");
     }
   }

@@ -15,24 +15,34 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Resolves paths with the rights of one user. Paths begin at the mount's root, have no symlinks,
- * and are bytes as ISO 8859-1. An object remembers what it has looked up, so it serves one request,
- * on one thread.
+ * Resolves paths with the rights of one user, within one view. Paths begin at the mount's root,
+ * have no symlinks, and are bytes as ISO 8859-1. An object remembers what it has looked up, so it
+ * serves one request, on one thread.
  */
 final class UserPaths {
   private static final byte[] ACL = "system.posix_acl_access".getBytes(StandardCharsets.ISO_8859_1);
 
   private final Metadata metadata;
   private final Credentials user;
+  private final CallerView view;
   private final Map<Step, ProtectedInode> steps = new HashMap<>();
   private final Map<InodeId, byte[]> acls = new HashMap<>();
   private @Nullable ProtectedInode root;
 
   private record Step(InodeId directory, String name) {}
 
-  UserPaths(Metadata metadata, Credentials user) {
+  UserPaths(Metadata metadata, Credentials user, CallerView view) {
     this.metadata = metadata;
     this.user = user;
+    this.view = view;
+  }
+
+  Credentials user() {
+    return user;
+  }
+
+  CallerView view() {
+    return view;
   }
 
   /** Whether the user can stat this inode by this path. */
@@ -86,6 +96,9 @@ final class UserPaths {
    *     user can list, or belong to the user, as a home directory below a parent of mode 711 does
    */
   private @Nullable ProtectedInode resolve(String path, boolean reveals) {
+    if (!view.sees(path)) {
+      return null;
+    }
     if (root == null) {
       root = protect(metadata.attributes(InodeId.ROOT));
     }

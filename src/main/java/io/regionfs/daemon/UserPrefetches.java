@@ -9,19 +9,34 @@ import io.regionfs.admin.ReplicaMessages.Request;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
- * Passes on the {@code prefetch} of an ordinary user on root's mount, for the files that the user
- * could also load by reading them.
+ * Passes on the {@code prefetch} of an ordinary user or a container, for the files that it could
+ * also load by reading them.
  */
 record UserPrefetches(ReplicaControl control, UserPaths paths) {
   private static final Outcome DENIED =
       new Outcome(true, 0, "you may not read it, or it has been replaced");
 
   Reports prefetch(Request request) {
+    return passOn(request, control::prefetch);
+  }
+
+  /** For a container, of the files that it sees writable. */
+  Reports evict(Request request) {
+    if (request.hosts().stream()
+        .flatMap(host -> host.paths().stream())
+        .allMatch(paths.view()::mayChangeFile)) {
+      return passOn(request, control::evict);
+    }
+    throw paths.view().refusal("sees these files read-only or not at all");
+  }
+
+  private Reports passOn(Request request, Function<Request, Reports> command) {
     List<Files> permitted = request.hosts().stream().map(this::permitted).toList();
-    List<Report> reports = control.prefetch(new Request(request.ticket(), permitted)).hosts();
+    List<Report> reports = command.apply(new Request(request.ticket(), permitted)).hosts();
     return new Reports(
         IntStream.range(0, reports.size())
             .mapToObj(i -> withDenied(reports.get(i), permitted.get(i), request.hosts().get(i)))

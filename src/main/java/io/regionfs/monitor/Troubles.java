@@ -18,7 +18,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,10 +27,6 @@ import org.jspecify.annotations.Nullable;
 public record Troubles(Deployment deployment) {
   /** Writes fail when the rest is used up. */
   private static final double NEARLY_FULL = 0.95;
-
-  private static final String ORIGIN = "the origin ";
-  private static final String PERSIST = "does not persist ";
-  private static final String LOST_STORES = "stores into mappings were lost, and are missing in ";
 
   /**
    * @param files null if the metadata service has not counted them
@@ -75,17 +70,12 @@ public record Troubles(Deployment deployment) {
     return found;
   }
 
-  /** Whether it has the path of an origin, a target or a file, which not every user may see. */
-  public static boolean namesPath(Trouble trouble) {
-    return Stream.of(ORIGIN, PERSIST, LOST_STORES).anyMatch(trouble.text()::startsWith);
-  }
-
   private static Trouble lostStores(LostStoreFiles files) {
     List<String> paths = files.getPathsList().stream().map(ByteString::toStringUtf8).toList();
     String some = paths.size() < files.getCount() ? ", such as " : ": ";
     return Trouble.of(
         "",
-        LOST_STORES
+        "stores into mappings were lost, and are missing in "
             + Counts.files(files.getCount())
             + (paths.isEmpty() ? "" : some + String.join(", ", paths)),
         Remedy.of(
@@ -106,7 +96,7 @@ public record Troubles(Deployment deployment) {
                   found.add(
                       Trouble.of(
                           host.node().name(),
-                          ORIGIN + counts.getUnreachable(),
+                          "the origin " + counts.getUnreachable(),
                           Remedy.of(
                               "check its server and the way there; files in memory and other caches stay readable")));
                 }
@@ -148,8 +138,8 @@ public record Troubles(Deployment deployment) {
             : "the changes since generation " + directory.getGeneration();
     return Trouble.of(
         host,
-        "%s%s to %s: %s"
-            .formatted(PERSIST, directory.getPath(), directory.getTarget(), directory.getFailure()),
+        "does not persist %s to %s: %s"
+            .formatted(directory.getPath(), directory.getTarget(), directory.getFailure()),
         Remedy.of("fix this before the cluster ends, or " + loss + " are lost"));
   }
 

@@ -17,8 +17,9 @@ public final class PeerCredentials {
   private static final int SO_PEERGROUPS = 59;
 
   /** Offsets in struct ucred. */
-  private static final int UID = 4;
+  private static final int PID = 0;
 
+  private static final int UID = 4;
   private static final int GID = 8;
 
   /** For NGROUPS_MAX groups. */
@@ -44,6 +45,17 @@ public final class PeerCredentials {
           0,
           UserNamespace.FIRST,
           true);
+    } finally {
+      Memory.free(value);
+    }
+  }
+
+  /** The process that has connected; 0 if it is outside of this PID namespace. */
+  public static int processOf(SocketChannel socket) throws IOException {
+    long value = Memory.allocate(MOST_BYTES + Integer.BYTES);
+    try {
+      read(Memory.descriptorOf(socket), SO_PEERCRED, value);
+      return Memory.getInt(value + PID);
     } finally {
       Memory.free(value);
     }

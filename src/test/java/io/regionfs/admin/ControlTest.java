@@ -134,7 +134,7 @@ class ControlTest {
         ControlServer.forAllUsers(
             SystemEnvironment.ofProcess(),
             node().socket(),
-            user ->
+            (user, process) ->
                 List.of(
                     new ControlServer.Handler<>(
                         ECHO,
@@ -162,7 +162,7 @@ class ControlTest {
               return request;
             });
     try (ControlServer server =
-        ControlServer.forAllUsers(clock, node().socket(), user -> List.of(slow))) {
+        ControlServer.forAllUsers(clock, node().socket(), (user, process) -> List.of(slow))) {
       assertThat(server).isNotNull();
       assertThat(node().ask(ECHO, new FileMessages.Describe(59)).inode()).isEqualTo(59);
       assertThatThrownBy(() -> node().ask(ECHO, new FileMessages.Describe(61)))

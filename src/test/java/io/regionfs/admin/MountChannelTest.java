@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -13,10 +14,28 @@ class MountChannelTest {
   private final AtomicInteger commands = new AtomicInteger();
   private final MountChannel echo =
       new MountChannel(
-          line -> {
+          (line, sender) -> {
             commands.incrementAndGet();
             return CompletableFuture.completedFuture(line);
           });
+
+  private byte[] answer(String name) {
+    return echo.answer(name, InodeId.ROOT, 1);
+  }
+
+  @Test
+  void aReplyIsReadOnlyWhereItsRequestHasEntered() {
+    assertThat(answer("a:0:eA==")).isEmpty();
+    assertThatThrownBy(() -> echo.answer("a:0", new InodeId(7), 1)).isInstanceOf(FsException.class);
+    assertThat(answer("a:0")).asString().isEqualTo("x\n");
+  }
+
+  @Test
+  void aRequestCannotFillTheHeap() {
+    assertThatThrownBy(() -> MountChannel.ask(this::answer, "x".repeat(5 << 20), () -> true))
+        .hasMessageContaining("too long");
+    assertThat(commands).hasValue(0);
+  }
 
   @Test
   void aLongCommandRunsOnceThoughItsStepsAreRepeated() throws Exception {
@@ -24,8 +43,8 @@ class MountChannelTest {
     MountChannel.Attributes twice =
         name -> {
           assertThat(MountChannel.prefix(true) + name).hasSizeLessThan(256);
-          byte[] value = echo.answer(name);
-          return value.length > 0 || commands.get() == 0 ? echo.answer(name) : value;
+          byte[] value = answer(name);
+          return value.length > 0 || commands.get() == 0 ? answer(name) : value;
         };
     assertThat(MountChannel.ask(twice, request, () -> true)).isEqualTo(request);
     assertThat(commands).hasValue(1);
@@ -34,14 +53,14 @@ class MountChannelTest {
   @Test
   void finishedCommandsTakeNoRoom() throws Exception {
     for (int i = 0; i < 1000; i++) {
-      assertThat(MountChannel.ask(echo::answer, "x" + i, () -> true)).isEqualTo("x" + i);
+      assertThat(MountChannel.ask(this::answer, "x" + i, () -> true)).isEqualTo("x" + i);
     }
   }
 
   @Test
   void theRestOfAPredecessorsCommandAndNonsenseAreRefused() {
     for (String name : List.of("a:144:eA==", "a:0", "", "a:-1", "b:0:=", "a:99999999999")) {
-      assertThatThrownBy(() -> echo.answer(name)).as(name).isInstanceOf(FsException.class);
+      assertThatThrownBy(() -> answer(name)).as(name).isInstanceOf(FsException.class);
     }
     assertThat(commands).hasValue(0);
   }

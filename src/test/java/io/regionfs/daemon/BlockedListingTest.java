@@ -73,8 +73,12 @@ class BlockedListingTest {
         skipsBlocked);
   }
 
+  private UserPaths pathsOf(Credentials user) {
+    return new UserPaths(tree.metadata(), user, CallerView.whole(tree.metadata()));
+  }
+
   private FileMessages.Listing listAs(Credentials user) {
-    UserPaths paths = new UserPaths(tree.metadata(), user);
+    UserPaths paths = pathsOf(user);
     FileMessages.ListDirectories request = both(true);
     return tree.list(
         request, i -> paths.mayList(request.paths().get(i), request.directories().get(i)));
@@ -103,7 +107,7 @@ class BlockedListingTest {
     assertThat(listAs(stranger))
         .isEqualTo(new FileMessages.Listing(List.of(), 2, 0, List.of(0, 1), List.of()));
     var request = new FileMessages.FindAbsentHolder("/closed/directory/below");
-    assertThat(tree.absentHolder(request, stranger).host()).isNull();
-    assertThat(tree.absentHolder(request, Credentials.root()).host()).isEqualTo("b");
+    assertThat(tree.absentHolder(request, pathsOf(stranger)).host()).isNull();
+    assertThat(tree.absentHolder(request, pathsOf(Credentials.root())).host()).isEqualTo("b");
   }
 }

@@ -74,7 +74,7 @@ class TroublesTest {
   }
 
   @Test
-  void aFailingPersistIsATroubleThatOtherUsersDoNotSee() {
+  void aFailingPersistIsATrouble() {
     PersistedDirectory well =
         PersistedDirectory.newBuilder().setPath("/ck").setTarget("/nfs/run").build();
     Activity.Builder activity = WELL.toBuilder().addPersisted(well);
@@ -83,8 +83,6 @@ class TroublesTest {
     activity.addPersisted(well.toBuilder().setFailure("no space"));
     List<Host> hosts = List.of(host("a", true, activity.build()));
     assertThat(of(hosts)).containsExactly("a: does not persist /ck to /nfs/run: no space");
-    assertThat(new Troubles(new ManualDeployment(null)).of(hosts, hurt(hosts), SERVICE))
-        .allMatch(Troubles::namesPath);
   }
 
   @Test

@@ -3,21 +3,30 @@ package io.regionfs.fuse.handlers;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import java.nio.charset.StandardCharsets;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Extended attributes that carry commands to the node, and belong to no file. Thread-safe. */
 public final class ControlAttributes {
-  private record Listener(String prefix, int user, Function<String, byte[]> answers) {}
+  /** Gives the values. It must not wait for the mount or for other hosts. */
+  public interface Answers {
+    /**
+     * @param name without the prefix
+     * @param inode whose attribute is read
+     * @param thread the reader, which waits for the value; 0 if this node does not see it
+     */
+    byte[] get(String name, InodeId inode, int thread);
+  }
+
+  private record Listener(String prefix, int user, Answers answers) {}
 
   private volatile @Nullable Listener listener;
 
   /**
    * @param user all others are refused
-   * @param answers gets a name without the prefix; it must not wait
    */
-  public void listen(String prefix, int user, Function<String, byte[]> answers) {
+  public void listen(String prefix, int user, Answers answers) {
     listener = new Listener(prefix, user, answers);
   }
 
@@ -34,6 +43,6 @@ public final class ControlAttributes {
     if (in.caller().uid() != known.user) {
       throw new FsException(Errno.EPERM, "only the user of the mount may send commands");
     }
-    return known.answers.apply(text.substring(known.prefix.length()));
+    return known.answers.get(text.substring(known.prefix.length()), in.node(), in.thread());
   }
 }

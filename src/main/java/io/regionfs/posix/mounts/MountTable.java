@@ -71,8 +71,13 @@ public record MountTable(List<Mount> mounts) {
     return read()
         .lines()
         .filter(line -> parse(line).contains(mountPoint))
-        .map(line -> Path.of(unescape(line.split(" ", -1)[ROOT_FIELD])))
+        .map(line -> Path.of(withoutUnlinkedMark(unescape(line.split(" ", -1)[ROOT_FIELD]))))
         .reduce(Path.of("/"), (below, above) -> above);
+  }
+
+  /** The kernel marks a mount's root once it has dropped its name, also from a cache. */
+  static String withoutUnlinkedMark(String root) {
+    return root.replaceFirst("//deleted\\z", "");
   }
 
   private static String read() {
@@ -118,6 +123,11 @@ public record MountTable(List<Mount> mounts) {
    * The bytes are UTF-8.
    */
   private static String unescape(String field) {
+    return NativeText.shown(bytesOf(field));
+  }
+
+  /** The same, with the bytes as ISO 8859-1. */
+  static String bytesOf(String field) {
     StringBuilder bytes = new StringBuilder();
     int at = 0;
     while (at < field.length()) {
@@ -128,6 +138,6 @@ public record MountTable(List<Mount> mounts) {
       }
       bytes.append(c);
     }
-    return NativeText.shown(bytes.toString());
+    return bytes.toString();
   }
 }
