@@ -146,6 +146,8 @@ public interface LibC {
 
   int getuid();
 
+  int umask(int mask);
+
   @CanIgnoreReturnValue
   int setenv(String name, String value, int overwrite);
 

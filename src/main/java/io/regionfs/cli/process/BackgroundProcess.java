@@ -2,7 +2,9 @@ package io.regionfs.cli.process;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.Launch;
+import io.regionfs.daemon.state.Directories;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.PrivateFiles;
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
@@ -73,6 +75,7 @@ public final class BackgroundProcess {
    */
   public static ProcessBuilder builder(
       List<String> program, List<String> arguments, Path stateDirectory) {
+    makeLogsPrivate(stateDirectory);
     List<String> command = new ArrayList<>(program);
     command.add(arguments.get(0));
     command.add(OPTION);
@@ -84,6 +87,16 @@ public final class BackgroundProcess {
     return builder
         .directory(new File("/"))
         .redirectError(stateDirectory.resolve(STDERR_FILE).toFile());
+  }
+
+  /** The state directory may be one of the user's, which others can read. */
+  static void makeLogsPrivate(Path stateDirectory) {
+    try {
+      Logging.makePrivate(stateDirectory.resolve(LOG_FILE));
+      PrivateFiles.create(stateDirectory.resolve(STDERR_FILE));
+    } catch (IOException e) {
+      LOG.warn("The logs cannot be made private: {}", Directories.explain(e));
+    }
   }
 
   public static Started start(ProcessBuilder builder, Path stateDirectory) {

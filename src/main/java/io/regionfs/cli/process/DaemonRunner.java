@@ -7,6 +7,7 @@ import io.regionfs.cli.output.FailureText;
 import io.regionfs.daemon.ServingProcess;
 import io.regionfs.daemon.state.LongWork;
 import io.regionfs.model.FsException;
+import io.regionfs.posix.PrivateFiles;
 import io.regionfs.posix.processes.ServiceNotification;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
@@ -60,6 +61,10 @@ public final class DaemonRunner {
    */
   public static int run(Start start, boolean inBackground, Path stateDirectory)
       throws InterruptedException {
+    PrivateFiles.byDefault(); // also for the JVM's report of a crash, which quotes memory
+    if (inBackground) {
+      BackgroundProcess.makeLogsPrivate(stateDirectory);
+    }
     Logging.to(inBackground ? stateDirectory.resolve(BackgroundProcess.LOG_FILE) : null);
     loadRuntimeLibraries();
     DaemonRunner daemon = new DaemonRunner(stateDirectory);

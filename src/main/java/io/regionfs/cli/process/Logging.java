@@ -14,6 +14,7 @@ import ch.qos.logback.core.rolling.SizeBasedTriggeringPolicy;
 import ch.qos.logback.core.spi.ContextAwareBase;
 import ch.qos.logback.core.util.FileSize;
 import io.regionfs.model.UserInput;
+import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -64,6 +65,11 @@ public final class Logging extends ContextAwareBase implements Configurator {
         && context.getLogger(Logger.ROOT_LOGGER_NAME).detachAppender(STDERR)) {
       var unused = new Logging().configure(context);
     }
+  }
+
+  /** A log names files, whatever their directories' modes are. */
+  static void makePrivate(Path file) throws IOException {
+    new NumberedLogs(file, OLD_FILES).makePrivate();
   }
 
   @Override

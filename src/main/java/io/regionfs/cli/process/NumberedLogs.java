@@ -2,6 +2,7 @@ package io.regionfs.cli.process;
 
 import ch.qos.logback.core.rolling.RollingPolicyBase;
 import ch.qos.logback.core.rolling.RolloverFailure;
+import io.regionfs.posix.PrivateFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,9 +31,18 @@ final class NumberedLogs extends RollingPolicyBase {
           Files.move(younger, old(number), StandardCopyOption.REPLACE_EXISTING);
         }
       }
+      PrivateFiles.create(log);
     } catch (IOException e) {
       throw new RolloverFailure("cannot rename " + log, e);
     }
+  }
+
+  /** Makes the log if it is missing. Only its owner can read it and the old ones. */
+  void makePrivate() throws IOException {
+    for (int number = 1; number <= most; number++) {
+      PrivateFiles.restrict(old(number));
+    }
+    PrivateFiles.create(log);
   }
 
   private Path old(int number) {

@@ -11,6 +11,7 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
@@ -18,6 +19,7 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The default directories.
@@ -154,7 +156,8 @@ public record Directories(int uid, Map<String, String> environment) {
   }
 
   /**
-   * Makes a directory that only this user can enter, if it does not exist.
+   * Makes a directory that only this user can enter, if it does not exist. Root may use another
+   * user's directory, but none in a place like /dev/shm, where anybody can have taken the name.
    *
    * @throws CommandException if it cannot be made, or belongs to another user
    */
@@ -174,7 +177,7 @@ public record Directories(int uid, Map<String, String> environment) {
       createPrivate(directory);
       Object owner = Files.getAttribute(directory, "unix:uid", LinkOption.NOFOLLOW_LINKS);
       int self = Processes.ownUser();
-      if (!Integer.valueOf(self).equals(owner) && self != 0) {
+      if (!Integer.valueOf(self).equals(owner) && (self != 0 || anybodyWrites(parent))) {
         String user = Files.getOwner(directory, LinkOption.NOFOLLOW_LINKS).getName();
         throw new CommandException(
             directory + " belongs to user " + user + ": run this as that user, or " + cure);
@@ -184,6 +187,11 @@ public record Directories(int uid, Map<String, String> environment) {
       throw new CommandException(
           "cannot make directory " + directory + ": " + reason(e) + ": " + cure, e);
     }
+  }
+
+  private static boolean anybodyWrites(@Nullable Path directory) throws IOException {
+    return directory != null
+        && Files.getPosixFilePermissions(directory).contains(PosixFilePermission.OTHERS_WRITE);
   }
 
   /** Another process may make the directory at the same time. */

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.raft;
 
 import io.regionfs.posix.DurableFiles;
+import io.regionfs.posix.PrivateFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -56,19 +57,25 @@ public final class LogDirectory {
 
   /**
    * Records that the directory belongs to this replica. This happens before the replica tells
-   * anybody that it has a directory, so {@link #checkOwned} succeeds from then on.
+   * anybody that it has a directory, so {@link #checkOwned} succeeds from then on. The log has the
+   * names of all files, so other users lose their access.
    *
    * @throws IOException if the directory belongs to another replica
    */
   public static void claim(Path directory, String clusterId, int id) throws IOException {
     Files.createDirectories(directory);
-    Path file = directory.resolve(OWNER);
     String owner = "cluster " + clusterId + "\nreplica " + id + "\n";
-    if (!holdsState(directory)) {
-      DurableFiles.replace(file, owner.getBytes(StandardCharsets.UTF_8), true);
-      return;
+    if (holdsState(directory)) {
+      checkOwner(directory, owner);
+    } else {
+      DurableFiles.replace(directory.resolve(OWNER), owner.getBytes(StandardCharsets.UTF_8), true);
     }
+    PrivateFiles.restrict(directory.toRealPath());
+  }
+
+  private static void checkOwner(Path directory, String owner) throws IOException {
     checkOwned(directory);
+    Path file = directory.resolve(OWNER);
     String found = new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
     if (!found.startsWith("cluster ")) {
       throw new CorruptLogException(file, "it does not say whose it is");

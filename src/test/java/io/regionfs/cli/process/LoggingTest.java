@@ -8,6 +8,7 @@ import ch.qos.logback.core.status.Status;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,10 +40,34 @@ class LoggingTest {
       Files.writeString(log, "text " + i);
       old.rollover();
     }
-    assertThat(log).doesNotExist();
+    assertThat(log).isEmptyFile();
+    assertThat(modeOf(log)).isEqualTo("rw-------");
     assertThat(directory.resolve("log%i.1")).hasContent("text 3");
     assertThat(directory.resolve("log%i.2")).hasContent("text 2");
     assertThat(directory.resolve("log%i.3")).doesNotExist();
+  }
+
+  @Test
+  void onlyTheOwnerReadsTheLogsOfAnOpenDirectory(@TempDir Path directory) throws IOException {
+    for (String name : List.of("regionfs.log.2", "regionfs.log", "linked")) {
+      Path file = Files.writeString(directory.resolve(name), "text");
+      Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
+    }
+    Files.createSymbolicLink(directory.resolve("regionfs.log.1"), Path.of("linked"));
+    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
+
+    BackgroundProcess.makeLogsPrivate(directory);
+
+    for (String name : List.of("regionfs.log.2", "regionfs.log", "stderr.log")) {
+      assertThat(modeOf(directory.resolve(name))).as(name).isEqualTo("rw-------");
+    }
+    assertThat(directory.resolve("regionfs.log")).hasContent("text");
+    assertThat(modeOf(directory.resolve("linked"))).isEqualTo("rw-r--r--");
+    assertThat(modeOf(directory)).isEqualTo("rwxr-xr-x");
+  }
+
+  private static String modeOf(Path file) throws IOException {
+    return PosixFilePermissions.toString(Files.getPosixFilePermissions(file));
   }
 
   @Test

@@ -1,8 +1,13 @@
 package io.regionfs.daemon.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.posix.processes.Processes;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +33,17 @@ class DirectoriesTest {
     Path other = Path.of("/" + "x".repeat(200) + "/b");
     assertThat(Directories.nameOf(one)).hasSizeLessThanOrEqualTo(120);
     assertThat(Directories.nameOf(one)).isNotEqualTo(Directories.nameOf(other));
+  }
+
+  @Test
+  void rootTakesNoDirectoryThatAnybodyCanHaveMade(@TempDir Path top) throws IOException {
+    assumeThat(Processes.ownUser()).as("root, to give a directory away").isZero();
+    Path taken = Files.createDirectory(top.resolve("regionfs-0-state"));
+    Files.setAttribute(taken, "unix:uid", 1236);
+    assertThat(Directories.makePrivate(taken)).isEqualTo(taken);
+
+    Files.setAttribute(top, "unix:mode", 01777);
+    assertThatThrownBy(() -> Directories.makePrivate(taken)).hasMessageContaining("belongs to");
   }
 
   @Test
