@@ -165,8 +165,18 @@ public final class FileMessages {
     }
   }
 
-  /** Asks a host which of these files it has lost. */
-  public record FindMissing(long home, List<Long> inodes) {}
+  /**
+   * Asks a host which of these files it has lost.
+   *
+   * @param paths one for each inode, as {@link ControlClient#pathInMount}; only a container that
+   *     sees a part of the mount needs them
+   */
+  public record FindMissing(long home, List<Long> inodes, @Nullable List<String> paths)
+      implements Json.Sparse {
+    public FindMissing(long home, List<Long> inodes) {
+      this(home, inodes, null);
+    }
+  }
 
   /**
    * The files that a host has lost.
@@ -178,7 +188,7 @@ public final class FileMessages {
   /**
    * Asks where a file's bytes are.
    *
-   * @param path as {@link ControlClient#pathInMount}; only a public socket needs it
+   * @param path as {@link ControlClient#pathInMount}; the owner's socket does not need it
    */
   public record Describe(long inode, @Nullable String path) implements Json.Sparse {
     public Describe(long inode) {
@@ -252,8 +262,13 @@ public final class FileMessages {
    * Has each primary of a file compare a piece of it with its backups.
    *
    * @param on the offset at which the comparison goes on
+   * @param path as that of {@link FindMissing}
    */
-  public record Compare(long inode, long on) {}
+  public record Compare(long inode, long on, @Nullable String path) implements Json.Sparse {
+    public Compare(long inode, long on) {
+      this(inode, on, null);
+    }
+  }
 
   /**
    * How many backups are missing or differ, in the worst part.

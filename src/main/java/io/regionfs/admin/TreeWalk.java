@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.UnaryOperator;
 
 /**
  * Walks through all that is below a directory. The node asks the metadata service, so no file is
@@ -40,6 +41,13 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
   /** The directory's path with its bytes as ISO 8859-1. */
   public String root() {
     return NativeText.of(directory.toString());
+  }
+
+  /** Turns the path of what is found into the form of {@link ControlClient#pathInMount}. */
+  public UnaryOperator<String> pathsInMount() {
+    String top = node.pathInMount(directory);
+    int prefix = root().length();
+    return path -> top + path.substring(prefix);
   }
 
   /** As {@link #forEach}, but a file with several names is found only once. */
@@ -77,8 +85,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
   }
 
   private List<Blocked> forEach(Consumer<Found> each, Consumer<String> denied) {
-    String top = node.pathInMount(directory);
-    int prefix = root().length();
+    UnaryOperator<String> inMount = pathsInMount();
     Deque<Directory> left = new ArrayDeque<>(List.of(new Directory(root(), inode.getAsLong())));
     List<Blocked> blocked = new ArrayList<>();
     long after = 0;
@@ -88,7 +95,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
         asked.add(left.pop());
       }
       List<Long> inodes = asked.stream().map(Directory::inode).toList();
-      List<String> paths = asked.stream().map(one -> top + one.path.substring(prefix)).toList();
+      List<String> paths = asked.stream().map(Directory::path).map(inMount).toList();
       FileMessages.Listing listing =
           node.ask(
               ControlCommand.TREE, new FileMessages.ListDirectories(inodes, after, paths, true));

@@ -13,6 +13,8 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Picks the files with a part that cannot be read, by asking the hosts that should have their
@@ -29,6 +31,7 @@ public final class UnreadableFiles {
   public record Unreadable(TreeWalk.Found file, FileHealth health, String host, boolean whole) {}
 
   private final Function<FileMessages.FindMissing, FileMessages.Missing> missing;
+  private final @Nullable UnaryOperator<String> inMount;
   private final Consumer<Unreadable> each;
   private final List<TreeWalk.Found> waiting = new ArrayList<>();
 
@@ -40,7 +43,18 @@ public final class UnreadableFiles {
    */
   public UnreadableFiles(
       Function<FileMessages.FindMissing, FileMessages.Missing> missing, Consumer<Unreadable> each) {
+    this(missing, null, each);
+  }
+
+  /**
+   * @param inMount as {@link TreeWalk#pathsInMount}; null: the node needs no paths
+   */
+  public UnreadableFiles(
+      Function<FileMessages.FindMissing, FileMessages.Missing> missing,
+      @Nullable UnaryOperator<String> inMount,
+      Consumer<Unreadable> each) {
     this.missing = missing;
+    this.inMount = inMount;
     this.each = each;
   }
 
@@ -70,26 +84,34 @@ public final class UnreadableFiles {
    */
   private void ask(
       BiFunction<FileMessages.Entry, ReplicaSet, List<NodeId>> hosts, Map<Long, Set<Long>> lostAt) {
-    Map<Long, List<Long>> byHost = new HashMap<>();
+    Map<Long, List<TreeWalk.Found>> byHost = new HashMap<>();
     for (TreeWalk.Found file : waiting) {
       for (ReplicaSet part : file.entry().hosts().parts()) {
         for (NodeId host : hosts.apply(file.entry(), part)) {
-          List<Long> inodes = byHost.computeIfAbsent((long) host.value(), key -> new ArrayList<>());
+          List<TreeWalk.Found> files =
+              byHost.computeIfAbsent((long) host.value(), key -> new ArrayList<>());
           if (file.entry().mayHaveBytes()) { // an empty file cannot be lost, but its host be away
-            inodes.add(file.entry().inode());
+            files.add(file);
           }
         }
       }
     }
     byHost.keySet().removeAll(away.keySet());
     byHost.forEach(
-        (host, inodes) -> {
-          FileMessages.Missing answer = missing.apply(new FileMessages.FindMissing(host, inodes));
+        (host, files) -> {
+          FileMessages.Missing answer = missing.apply(request(host, files));
           if (answer.away() != null) {
             away.put(host, answer.away());
           }
           lostAt.computeIfAbsent(host, key -> new HashSet<>()).addAll(answer.missing());
         });
+  }
+
+  private FileMessages.FindMissing request(long host, List<TreeWalk.Found> files) {
+    return new FileMessages.FindMissing(
+        host,
+        files.stream().map(file -> file.entry().inode()).toList(),
+        inMount == null ? null : files.stream().map(TreeWalk.Found::path).map(inMount).toList());
   }
 
   private Bytes bytes(FileMessages.Entry file, NodeId node, Map<Long, Set<Long>> lostAt) {

@@ -4,6 +4,7 @@ import io.regionfs.admin.CacheMessages;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ControlServer.Handler;
+import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.NodeIdentity;
 import io.regionfs.admin.Persisted;
 import io.regionfs.admin.QuotaMessages;
@@ -12,9 +13,11 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.NativeText;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -93,6 +96,8 @@ record MountCommands(List<Handler<?, ?>> owner, Path socket, UserView users, Cac
     return List.of(
         around(ControlCommand.IDENTIFY, (none, own) -> withoutPlan(own.apply(none))),
         around(ControlCommand.STATUS, (none, own) -> new VisibleReports(paths).of(own.apply(none))),
+        around(ControlCommand.MISSING, (files, own) -> own.apply(checked(files, paths))),
+        around(ControlCommand.CHECK_COPIES, (file, own) -> own.apply(checked(file, paths))),
         around(ControlCommand.PERSISTING, (report, own) -> own.apply(checked(report, view))),
         around(ControlCommand.QUOTA_SET, (limits, own) -> own.apply(checked(limits, view))),
         around(ControlCommand.CACHE_ADD, (add, own) -> own.apply(checked(add, view))),
@@ -117,6 +122,27 @@ record MountCommands(List<Handler<?, ?>> owner, Path socket, UserView users, Cac
         node.ownsCluster(),
         node.lentBytes(),
         "");
+  }
+
+  /** A file that has been removed or replaced since the sender's walk is left out. */
+  private static FileMessages.FindMissing checked(FileMessages.FindMissing files, UserPaths paths) {
+    List<String> named = Objects.requireNonNullElse(files.paths(), List.of());
+    if (named.size() != files.inodes().size() || !named.stream().allMatch(paths.view()::sees)) {
+      throw paths.view().refusal("does not see these files");
+    }
+    return new FileMessages.FindMissing(
+        files.home(),
+        IntStream.range(0, named.size())
+            .filter(i -> paths.mayStat(named.get(i), files.inodes().get(i)))
+            .mapToObj(files.inodes()::get)
+            .toList());
+  }
+
+  private static FileMessages.Compare checked(FileMessages.Compare file, UserPaths paths) {
+    if (file.path() == null || !paths.mayStat(file.path(), file.inode())) {
+      throw paths.view().refusal("does not see that file, or no longer");
+    }
+    return file;
   }
 
   /** A report replaces that of another command, whose failure it could hide. */

@@ -174,6 +174,7 @@ class ContainerViewsIT {
             GIVEN + "; mount -t tmpfs none origin/keys",
             """
             regionfs status; regionfs region /opt/file; regionfs du /opt
+            regionfs find /opt --lost; regionfs check /opt/file; regionfs check /opt
             regionfs quota set /opt/sub --files 7; regionfs quota set /opt --bytes 7M
             regionfs quota set /opt --bytes none || regionfs quota list
             regionfs cache add origin /opt/cache || regionfs cache add /usr/share/base-files /opt/cache

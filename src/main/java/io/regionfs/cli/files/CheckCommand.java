@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -99,6 +100,7 @@ public final class CheckCommand implements Callable<Integer> {
   }
 
   private void check(MountedPath path) {
+    UnaryOperator<String> inMount = path.tree().pathsInMount();
     if (Files.isDirectory(path.path())) {
       blocked.addAll(
           path.tree()
@@ -106,22 +108,27 @@ public final class CheckCommand implements Callable<Integer> {
                   found -> {
                     FileMessages.Entry file = found.entry();
                     if (file.isFile() && file.replicas() > 1 && file.mayHaveBytes()) {
-                      compare(path.node(), found.shownPath(), file.inode());
+                      compare(
+                          path.node(),
+                          found.shownPath(),
+                          inMount.apply(found.path()),
+                          file.inode());
                     }
                   }));
     } else {
-      compare(path.node(), path.path().toString(), path.inode());
+      compare(path.node(), path.path().toString(), inMount.apply(path.tree().root()), path.inode());
     }
   }
 
-  private void compare(RunningMounts.Entry node, String path, long inode) {
+  private void compare(RunningMounts.Entry node, String path, String inMount, long inode) {
     long on = 0;
     long missing = 0;
     long different = 0;
     boolean lost = false;
     do {
       FileMessages.Compared answer =
-          node.control().ask(ControlCommand.CHECK_COPIES, new FileMessages.Compare(inode, on));
+          node.control()
+              .ask(ControlCommand.CHECK_COPIES, new FileMessages.Compare(inode, on, inMount));
       on = answer.on();
       missing = Math.max(missing, answer.missing());
       different += answer.different();

@@ -139,6 +139,7 @@ public final class FindCommand implements Callable<Integer> {
     UnreadableFiles files =
         new UnreadableFiles(
             request -> root.node().control().ask(ControlCommand.MISSING, request),
+            root.node().control().usesMount() ? root.tree().pathsInMount() : null,
             one -> found(one, out));
     List<Blocked> blocked = root.tree().forEach(files::consider);
     files.finish();
