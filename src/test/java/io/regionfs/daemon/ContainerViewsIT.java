@@ -180,7 +180,7 @@ class ContainerViewsIT {
             regionfs cache add origin /opt/cache || regionfs cache add /usr/share/base-files /opt/cache
             regionfs prefetch /opt/cache; regionfs evict /opt/cache; regionfs cache remove /opt/cache""");
     assertThat(said)
-        .contains("All is well", "may only lower the quota", "7 MiB", "given/sub", "evicted")
+        .contains("All is well", "may only lower the quota", "7.0 MiB", "given/sub", "evicted")
         .contains("origin is another directory for the node")
         .doesNotContain(MARK);
   }
