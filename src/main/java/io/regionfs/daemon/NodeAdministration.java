@@ -281,7 +281,7 @@ record NodeAdministration(
             request ->
                 tree.absentHolder(
                     request,
-                    new UserPaths(ofCommands, Credentials.root(), CallerView.whole(ofCommands)))),
+                    new UserPaths(ofCommands, Credentials.root()))),
         on(ControlCommand.MISSING, tree::missing),
         on(ControlCommand.HOSTS, unused -> tree.hosts()),
         on(ControlCommand.HOST_FORGET, request -> tree.forget(request, deployment)),

@@ -31,6 +31,11 @@ final class UserPaths {
 
   private record Step(InodeId directory, String name) {}
 
+  /** Within the whole filesystem. */
+  UserPaths(Metadata metadata, Credentials user) {
+    this(metadata, user, CallerView.whole(metadata));
+  }
+
   UserPaths(Metadata metadata, Credentials user, CallerView view) {
     this.metadata = metadata;
     this.user = user;

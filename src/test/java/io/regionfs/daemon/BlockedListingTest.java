@@ -74,7 +74,7 @@ class BlockedListingTest {
   }
 
   private UserPaths pathsOf(Credentials user) {
-    return new UserPaths(tree.metadata(), user, CallerView.whole(tree.metadata()));
+    return new UserPaths(tree.metadata(), user);
   }
 
   private FileMessages.Listing listAs(Credentials user) {
