@@ -81,7 +81,7 @@ record VisibleReports(UserPaths paths) {
   }
 
   /** A trouble stays one, so that no report says that all is well. */
-  private static List<Trouble> troubles(List<Trouble> all) {
+  static List<Trouble> troubles(List<Trouble> all) {
     Remedy remedy = Remedy.of("the mount's user sees it outside of any container");
     return all.stream()
         .map(one -> mayNamePath(one.text()) ? Trouble.of(one.host(), UNNAMED, remedy) : one)
