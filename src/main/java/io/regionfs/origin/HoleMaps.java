@@ -7,6 +7,7 @@ import io.regionfs.posix.FileStat;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.OriginRead;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -22,7 +23,10 @@ final class HoleMaps {
 
   static final int BYTES_OF_A_HOLE = 2 * Long.BYTES;
 
-  private record Hole(long start, long end) {
+  /** A file may take so much more than its data, and an eighth, for the map of its blocks. */
+  private static final long OVERHEAD_BYTES = 64 << 10;
+
+  record Hole(long start, long end) {
     long length() {
       return end - start;
     }
@@ -41,18 +45,48 @@ final class HoleMaps {
   }
 
   /** Writes the bounds of the holes that an open file shows. Returns their number of bytes. */
-  static int write(int file, FileStat stat, int most, long address) {
+  static int write(int file, FileStat stat, int most, long address) throws IOException {
     int bytes = 0;
     if (most > 0 && stat.allocatedBytes() < stat.size()) {
       List<Hole> holes = new ArrayList<>(findLargest(file, stat.size(), most));
       holes.sort(Comparator.comparingLong(Hole::start));
-      for (Hole hole : holes) {
+      for (Hole hole : isCredible(file, stat, holes) ? holes : List.<Hole>of()) {
         Memory.putLong(address + bytes, hole.start);
         Memory.putLong(address + bytes + Long.BYTES, hole.end);
         bytes += BYTES_OF_A_HOLE;
       }
     }
     return bytes;
+  }
+
+  /**
+   * Holes are never read, so a wrong map would turn data into zeros. Servers have denied that data
+   * follows (OpenZFS, issue 11900). The file's blocks show that, unless they are counted late too.
+   * So both ends of a final hole are read.
+   *
+   * @param holes in their order
+   */
+  static boolean isCredible(int file, FileStat stat, List<Hole> holes) throws IOException {
+    long data = stat.size() - holes.stream().mapToLong(Hole::length).sum();
+    if (stat.allocatedBytes() > data + data / 8 + OVERHEAD_BYTES) {
+      return false;
+    }
+    if (holes.isEmpty() || holes.get(holes.size() - 1).end < stat.size()) {
+      return true;
+    }
+    Hole last = holes.get(holes.size() - 1);
+    int bytes = (int) Math.min(Block.BYTES, last.length());
+    return hasZeros(file, last.start, bytes) && hasZeros(file, last.end - bytes, bytes);
+  }
+
+  private static boolean hasZeros(int file, long offset, int length) throws IOException {
+    long bytes = Memory.allocate(length);
+    try {
+      return RangeRead.read(file, bytes, offset, length) == length
+          && Arrays.equals(Memory.bytes(bytes, length), new byte[length]);
+    } finally {
+      Memory.free(bytes);
+    }
   }
 
   /**
