@@ -27,7 +27,8 @@ class Colleagues:
 
     def names(self, wanted=lambda mode: True):
         found = [os.path.join(at, name) for at, directories, files in os.walk(self.origin) for name in directories + files]
-        return sorted(path for path in found if "/only-" not in path and wanted(os.lstat(path).st_mode))
+        changeable = [path for path in found if "/only-" not in path and not path.startswith(self.origin + "/fold")]
+        return sorted(path for path in changeable if wanted(os.lstat(path).st_mode))
 
     def new_name(self):
         directory = self.random.choice([self.origin] + self.names(stat.S_ISDIR))
@@ -90,15 +91,32 @@ class Colleagues:
             os.mkdir(f"{self.origin}/{name}", mode)
             self.write(f"{self.origin}/{name}/file")
         self.write(self.origin + "/first")
+        self.make_twins([self.origin + "/fold/labels", self.top + "/twin/labels"])
+
+    def make_twins(self, paths):
+        """Files that differ only in their bytes. Each change swaps their directories."""
+        size = self.random.choice(SIZES[2:])
+        for path in paths:
+            os.mkdir(os.path.dirname(path))
+            with open(path, "wb") as file:
+                file.write(self.random.randbytes(size))
+        while len({(found.st_mtime_ns, found.st_ctime_ns) for found in map(os.stat, paths)}) > 1:
+            for path in paths * 2:  # from Linux 6.13 on, the first change after a stat gets a time of its own
+                os.utime(path, (1e9, 1e9))
+
+    def swap_twins(self):
+        for old, new in ("origin/fold", "aside"), ("twin", "origin/fold"), ("aside", "twin"):
+            os.rename(f"{self.top}/{old}", f"{self.top}/{new}")
 
     def change(self):
         os.umask(0o022)
-        known = []
+        known = ["fold/labels"]
         if os.path.exists(self.top + "/names"):
             with open(self.top + "/names") as file:
                 known = json.load(file)
         else:
             self.begin()
+        self.swap_twins()
         for _ in range(60):
             self.step()
         with open(self.top + "/names", "w") as file:

@@ -44,8 +44,11 @@ public final class CacheMessages {
    *
    * @param excluded patterns for what is left out
    * @param writable whether programs may make files in the cache; only before the first import
+   * @param immutable true: the origin never changes; likewise
    */
-  public record Options(long directory, List<String> excluded, boolean writable) {}
+  public record Options(
+      long directory, List<String> excluded, boolean writable, @Nullable Boolean immutable)
+      implements Json.Sparse {}
 
   /**
    * @param keys only to try the bucket; a {@link Login} has to follow
@@ -82,6 +85,8 @@ public final class CacheMessages {
    * @param listed keys of a bucket; null: none
    * @param linksOut symbolic links that lead out of the origin; null: none
    * @param commonParent of the origin and the targets of those links; null if no target exists
+   * @param unidentified a file that the origin does not tell from others with its size and times,
+   *     and that is therefore loaded again; null: there is none
    */
   public record Import(
       String origin,
@@ -98,7 +103,8 @@ public final class CacheMessages {
       @Nullable String restricted,
       @Nullable Long listed,
       @Nullable Long linksOut,
-      @Nullable String commonParent)
+      @Nullable String commonParent,
+      @Nullable String unidentified)
       implements Json.Sparse {}
 
   /** Removes the files of a cache for some seconds. */

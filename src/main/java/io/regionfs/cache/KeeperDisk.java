@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads the pieces that this host keeps through its disk. What the disk lacks is loaded from the
  * origin, and stored. A piece of an earlier cache is used only after the origin has shown this
- * cache's user that version. Safe for use by many threads.
+ * cache's user that version, and only if the file has an identity that lasts. Safe for use by many
+ * threads.
  */
 final class KeeperDisk {
   private static final int MOST_RECENT_FILES = 16_384;
@@ -37,6 +38,9 @@ final class KeeperDisk {
   private final Environment environment;
   private final Origins origins;
   private final DiskCache disk;
+
+  /** In the keys of the pieces that only this process may use. */
+  private final long session;
 
   /** By their top directories. */
   private final Map<InodeId, OfCache> caches = new ConcurrentHashMap<>();
@@ -71,6 +75,7 @@ final class KeeperDisk {
     this.environment = environment;
     this.origins = origins;
     this.disk = disk;
+    this.session = environment.random().nextLong();
   }
 
   /**
@@ -139,7 +144,17 @@ final class KeeperDisk {
       this.sampled = length < file.size() && !place.bucket();
       String version =
           file.size() + " " + file.mtime() + " " + file.btime() + " " + (sampled ? confirm() : 0);
-      this.key = new PieceKey(place.origin(), place.path(), index, version);
+      this.key = new PieceKey(place.origin(), place.path(), index, version + identityOf(place));
+    }
+
+    /** A refresh makes a new inode for each file that may be another one. */
+    private String identityOf(Place place) {
+      if (place.bucket()) {
+        return ""; // the birth time is a hash of the ETag
+      }
+      return place.identity().lasts()
+          ? " " + place.identity().value()
+          : " " + session + " " + file.inode().value();
     }
 
     /** Fails as a read of the origin would. Returns the file's sample. */

@@ -108,8 +108,9 @@ public record CacheControl(
   ControlCommand.Empty addOptions(CacheMessages.Options request) {
     InodeId top = new InodeId(request.directory());
     var unused = recordOf(top);
-    if (request.writable() && !new CacheTree(metadata, top).isEmpty()) {
-      throw new CommandException("only a new cache can become writable");
+    boolean immutable = Boolean.TRUE.equals(request.immutable());
+    if ((request.writable() || immutable) && !new CacheTree(metadata, top).isEmpty()) {
+      throw new CommandException("only a new cache can become writable or immutable");
     }
     try {
       var unusedPatterns = new Exclusions(request.excluded());
@@ -118,6 +119,7 @@ public record CacheControl(
               CacheOptions.newBuilder()
                   .addAllExcluded(request.excluded())
                   .setWritable(request.writable())
+                  .setImmutable(immutable)
                   .build());
     } catch (IllegalArgumentException e) {
       throw new CommandException(String.valueOf(e.getMessage()), e);
@@ -208,7 +210,8 @@ public record CacheControl(
         state.getRestricted().isEmpty() ? null : state.getRestricted(),
         state.getListed() == 0 ? null : state.getListed(),
         state.getLinksOut() == 0 ? null : state.getLinksOut(),
-        state.getCommonParent().isEmpty() ? null : state.getCommonParent());
+        state.getCommonParent().isEmpty() ? null : state.getCommonParent(),
+        state.getUnidentified().isEmpty() ? null : state.getUnidentified());
   }
 
   CacheMessages.Removed remove(CacheMessages.Remove request) {

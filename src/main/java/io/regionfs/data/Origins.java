@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import io.regionfs.model.Attributes;
+import io.regionfs.model.FileIdentity;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import java.time.Duration;
@@ -28,8 +29,15 @@ public interface Origins {
    * @param cache the top directory of its cache
    * @param origin with its server, and the user who reads it
    * @param keepersByPath whether the cache was added at a host with a disk
+   * @param identity none for an object of a bucket
    */
-  record Place(InodeId cache, String origin, String path, boolean bucket, boolean keepersByPath) {}
+  record Place(
+      InodeId cache,
+      String origin,
+      String path,
+      boolean bucket,
+      boolean keepersByPath,
+      FileIdentity identity) {}
 
   Place placeOf(InodeId file);
 

@@ -8,6 +8,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FileIdentity;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -63,7 +64,12 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
             cache.hasBucket() ? cache.getBucket().getUrl() : cache.getMount().getSource(),
             Integer.toString(cache.getReader().getUid()));
     return new Origins.Place(
-        top, origin, text(place.getPath()), cache.hasBucket(), cache.getKeepersByPath());
+        top,
+        origin,
+        text(place.getPath()),
+        cache.hasBucket(),
+        cache.getKeepersByPath(),
+        new FileIdentity(place.getIdentity()));
   }
 
   static ByteString bytes(String name) {
@@ -144,16 +150,23 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
     return ChangeCache.newBuilder().setDirectory(directory.value());
   }
 
-  Map<String, Attributes> list(InodeId directory) {
-    Map<String, Attributes> all = new HashMap<>();
+  /** What a name is in the cache. */
+  record Present(Attributes attributes, FileIdentity identity) {
+    static Present of(DirectoryEntry entry) {
+      return new Present(
+          Messages.attributes(entry.getAttributes()),
+          new FileIdentity(entry.getAttributes().getIdentity()));
+    }
+  }
+
+  Map<String, Present> list(InodeId directory) {
+    Map<String, Present> all = new HashMap<>();
     long after = 0;
     DirectoryPage page;
     do {
       page = metadata.listWithAttributes(directory, after);
       for (DirectoryEntry entry : page.getEntriesList()) {
-        metadata
-            .completed(entry)
-            .ifPresent(it -> all.put(text(it.getName()), Messages.attributes(it.getAttributes())));
+        metadata.completed(entry).ifPresent(it -> all.put(text(it.getName()), Present.of(it)));
         after = entry.getCookie();
       }
     } while (!page.getLast());

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param path on this host
  */
-record ChangedFile(int descriptor, String path, Origin.File file, Fingerprints prints) {
+record ChangedFile(
+    int descriptor, String path, Origin.File file, FileIdentities identities, Fingerprints prints) {
   /**
    * Notes the change. Returns false if the new version has to wait, because this one is new too.
    */
@@ -82,6 +83,10 @@ record ChangedFile(int descriptor, String path, Origin.File file, Fingerprints p
   /** Null if the file is shorter. */
   private @Nullable Print printAt(FileStat now, long size) throws IOException {
     OptionalLong sample = RangeRead.sampleAt(descriptor, size, false);
-    return sample.isPresent() ? new Print(now.inode(), size, sample.getAsLong()) : null;
+    if (sample.isEmpty()) {
+      return null;
+    }
+    long inode = identities.ofInode(descriptor, now, identities.of(descriptor, "", now));
+    return new Print(inode, size, sample.getAsLong());
   }
 }

@@ -21,6 +21,7 @@ final class DirectoryOrigin implements Origin {
   private final OriginIdentity identity;
   private final Samples samples;
   private final Fingerprints prints;
+  private final Images images = new Images();
   private volatile long checkedUntil;
   private volatile Filesystems filesystems = new Filesystems();
 
@@ -47,7 +48,7 @@ final class DirectoryOrigin implements Origin {
 
   @Override
   public OriginTree tree(CacheRecord cache) {
-    return new OriginDirectory(cache);
+    return new OriginDirectory(cache, new Filesystems(), images);
   }
 
   @Override
@@ -55,14 +56,17 @@ final class DirectoryOrigin implements Origin {
     if (environment.nanos() - checkedUntil >= 0) {
       check(cache);
     }
-    OriginDirectory origin = new OriginDirectory(cache, filesystems);
+    if (!range.getTolerant()) {
+      awaitSettled(file);
+    }
+    OriginDirectory origin = directoryOf(cache);
     try {
       if (origin.withFile(
           file.path(),
           open ->
               range.getTolerant()
                   ? readChanged(changed(origin, open, file), range, sink)
-                  : readSame(cache, open, file, range, sink))) {
+                  : readSame(cache, origin.identities(), open, file, range, sink))) {
 
         return true;
       }
@@ -81,16 +85,33 @@ final class DirectoryOrigin implements Origin {
     return false;
   }
 
+  private OriginDirectory directoryOf(CacheRecord cache) {
+    return new OriginDirectory(cache, filesystems, images);
+  }
+
+  private void awaitSettled(Origin.File file) {
+    Duration pause = file.version().untilSettled(file.imported(), environment.timeOfDay());
+    if (!pause.isZero()) {
+      environment.sleep(
+          pause, e -> new FsException(Errno.EAGAIN, "the node is being unmounted", e));
+    }
+  }
+
   /** Returns false if the file is not of its version, before or after it was read. */
   private boolean readSame(
-      CacheRecord cache, int open, Origin.File file, OriginRead range, ReadSink sink)
+      CacheRecord cache,
+      FileIdentities identities,
+      int open,
+      Origin.File file,
+      OriginRead range,
+      ReadSink sink)
       throws IOException {
     Samples.OfFile earlier = new Samples.OfFile(samples, file.inode(), new NodeId(cache.getHost()));
-    try (RangeRead read = new RangeRead(file.version(), range)) {
+    try (RangeRead read = new RangeRead(file, range, identities)) {
       if (range.getIdentifies()) {
-        return read.identify(open, filesystems, earlier, sink);
+        return read.identify(open, earlier, sink);
       }
-      if (!read.from(open, filesystems, earlier.isKnown(), prints.own(file.inode()) == null)
+      if (!read.from(open, earlier.isKnown(), prints.own(file.inode()) == null)
           || !read.sample().stream().allMatch(earlier::offer)) {
         return false;
       }
@@ -110,20 +131,20 @@ final class DirectoryOrigin implements Origin {
 
   private ChangedFile changed(OriginDirectory origin, int open, Origin.File file)
       throws IOException {
-    if (origin.isFuse(FilesAt.stat(open, ""))) { // its page cache may have the old ends
+    if (filesystems.isFuse(FilesAt.stat(open, ""))) { // its page cache may have the old ends
       boolean unused = RangeRead.setDirect(open, true);
     }
-    return new ChangedFile(open, origin.absolute(file.path()), file, prints);
+    return new ChangedFile(open, origin.absolute(file.path()), file, origin.identities(), prints);
   }
 
   @Override
   public void onTakenOver(CacheRecord cache, String path) {
-    prints.onTakenOver(new OriginDirectory(cache, filesystems).absolute(path));
+    prints.onTakenOver(directoryOf(cache).absolute(path));
   }
 
   @Override
   public boolean onChanged(CacheRecord cache, Origin.File file) {
-    OriginDirectory origin = new OriginDirectory(cache, filesystems);
+    OriginDirectory origin = directoryOf(cache);
     try {
       return origin.withFile(file.path(), open -> changed(origin, open, file).isOutdated());
     } catch (IOException e) {

@@ -4,6 +4,8 @@ import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.SystemCallException;
 import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.posix.mounts.MountTable.Mount;
+import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -19,7 +21,7 @@ final class Filesystems {
   private static final Pattern WITH_SERVER =
       Pattern.compile("nfs4?|cifs|smb3|afs|gpfs|9p|virtiofs|fuse.*");
 
-  private final Map<Long, String> types = new ConcurrentHashMap<>();
+  private final Map<Long, Mount> mounts = new ConcurrentHashMap<>();
   private final Map<Long, Set<String>> unsupportedAcls = new ConcurrentHashMap<>();
 
   /** Asks the first directory of each filesystem which kinds of ACL the filesystem lacks. */
@@ -43,25 +45,24 @@ final class Filesystems {
   }
 
   boolean isFuse(FileStat file) {
-    return typeOf(file).startsWith("fuse");
+    return mountOf(file).type().startsWith("fuse");
   }
 
   /** Whether a server decides who may use the file, by rules that its mode need not show. */
   boolean serverDecides(FileStat file) {
-    return WITH_SERVER.matcher(typeOf(file)).matches();
+    return WITH_SERVER.matcher(mountOf(file).type()).matches();
   }
 
-  /** Empty for a device without a mount of its own, such as a subvolume of btrfs. */
-  private String typeOf(FileStat file) {
-    return types.computeIfAbsent(
+  /** Has an empty type for a device without a mount of its own, such as a subvolume of btrfs. */
+  Mount mountOf(FileStat file) {
+    return mounts.computeIfAbsent(
         file.filesystem(),
         numbers -> {
           String device = (numbers >>> Integer.SIZE) + ":" + numbers.intValue();
           return MountTable.now().mounts().stream()
               .filter(mount -> mount.device().equals(device))
-              .map(MountTable.Mount::type)
               .findAny()
-              .orElse("");
+              .orElse(new Mount(device, Path.of("/"), "", "", ""));
         });
   }
 }

@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers what files looked like at their origins, so that an open file can go on after a change
- * that has left its bytes alone. A <i>fingerprint</i> is the inode number and a {@linkplain Samples
- * sample} at some size. Each host knows those of the files that it has read there, and asks the
- * others only after a change. Safe for use by many threads.
+ * that has left its bytes alone. A <i>fingerprint</i> is the {@linkplain FileIdentities#ofInode
+ * inode} and a {@linkplain Samples sample} at some size. Each host knows those of the files that it
+ * has read there, and asks the others only after a change. Safe for use by many threads.
  *
  * <p>A file that grows all the time has changed again before its new version is first read. So the
  * host that notices a change takes a fingerprint before the new version is made. For a moment, this

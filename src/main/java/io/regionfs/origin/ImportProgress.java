@@ -55,6 +55,12 @@ final class ImportProgress {
     }
   }
 
+  synchronized void unidentified(String shownPath) {
+    if (state.getUnidentified().isEmpty()) {
+      state.setUnidentified(shownPath);
+    }
+  }
+
   /**
    * @param target null if it does not exist
    */

@@ -9,6 +9,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
+import io.regionfs.proto.OriginRecord;
 import io.regionfs.proto.Reply;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
@@ -85,14 +86,15 @@ final class LocalOrigin implements AutoCloseable {
   }
 
   /** ESTALE if the origin has another version, EACCES if the user may not read it, ENXIO. */
-  void read(CacheRecord cache, Attributes file, String path, OriginRead range, ReadSink sink) {
+  void read(
+      CacheRecord cache, Attributes file, OriginRecord place, OriginRead range, ReadSink sink) {
     Origin origin = origins.apply(cache);
-    Origin.File wanted = new Origin.File(file.inode(), path, Version.of(file));
+    Origin.File wanted = Origin.File.of(file, place);
     if (!origin.read(cache, wanted, range, sink)) {
       if (!range.getTolerant() && file.links() > 0 && origin.onChanged(cache, wanted)) {
-        takeOverSoon(cache, file.inode(), path);
+        takeOverSoon(cache, file.inode(), wanted.path());
       }
-      throw new FsException(Errno.ESTALE, origin.tree(cache).shown(path) + " has changed");
+      throw new FsException(Errno.ESTALE, origin.tree(cache).shown(wanted.path()) + " has changed");
     }
     loadedBytes.add(range.getOpens() ? 0 : range.getLength());
   }
@@ -104,7 +106,7 @@ final class LocalOrigin implements AutoCloseable {
           () -> {
             try {
               newImport(cache).takeOver(file, path);
-            } catch (IOException | InterruptedException | FsException e) {
+            } catch (IOException | FsException e) {
               LOG.debug("The new version of inode {} was not taken over: {}", file, e.toString());
             } finally {
               takenOver.remove(file);

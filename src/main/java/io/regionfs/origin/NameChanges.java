@@ -7,6 +7,7 @@ import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.origin.CacheTree.Emptied;
+import io.regionfs.origin.CacheTree.Present;
 import io.regionfs.origin.OriginTree.Found;
 import io.regionfs.posix.FileStat;
 import io.regionfs.proto.CacheEntry;
@@ -46,7 +47,7 @@ record NameChanges(
       String path,
       List<String> names,
       Map<String, Found> found,
-      Map<String, Attributes> present,
+      Map<String, Present> present,
       boolean outdated) {}
 
   /** Returns the subdirectories that have to be imported next, by name. */
@@ -66,7 +67,7 @@ record NameChanges(
       below.putAll(tree.change(batch.directory, changes));
     } catch (FsException e) {
       if (e.errno() == Errno.EDQUOT) { // the changes before the refused one were made
-        Map<String, Attributes> now = tree.list(batch.directory);
+        Map<String, Present> now = tree.list(batch.directory);
         changes.stream().filter(change -> isMade(change, now)).forEach(this::committed);
       }
       throw e;
@@ -87,7 +88,8 @@ record NameChanges(
    */
   private @Nullable CacheEntry changeOf(Batch batch, String name, Map<String, InodeId> below) {
     String path = OriginDirectory.join(batch.path, name);
-    Attributes old = batch.present.get(name);
+    Present present = batch.present.get(name);
+    Attributes old = present == null ? null : present.attributes();
     Found now = batch.found.get(name);
     if (old != null && writable && !tree.isImported(old)) {
       reportIfHidden(path, now, "a program has made this name in the cache");
@@ -108,8 +110,13 @@ record NameChanges(
     if (now == null) {
       return old == null ? null : CacheTree.removal(name, old.inode());
     }
-    if (old == null || batch.outdated || differs(old, now)) {
-      return entry(name, now).setReplaces(old == null ? 0 : old.inode().value()).build();
+    if (present == null) {
+      return entry(name, now).build();
+    }
+    if (batch.outdated
+        || differs(present.attributes(), now)
+        || mayBeAnotherFile(path, present, now)) {
+      return entry(name, now).setReplaces(present.attributes().inode().value()).build();
     }
     if (now.stat().isFile()) {
       progress.shows(now.stat().size());
@@ -135,6 +142,7 @@ record NameChanges(
       return found
           .entry(name, FileType.FILE)
           .setSize(stat.size())
+          .setIdentity(found.identity().value())
           .setHoleBytes(HoleMaps.estimateBytes(stat));
     }
     return stat.isDirectory()
@@ -159,6 +167,18 @@ record NameChanges(
     return !same || !Rights.of(cached).admitsSameAs(found.rights());
   }
 
+  /** For a name whose attributes are the same. Without a proof, its bytes are loaded again. */
+  private boolean mayBeAnotherFile(String path, Present cached, Found found) {
+    if (!origin.needsIdentity(found)) {
+      return false;
+    }
+    if (!found.identity().isKnown()) {
+      progress.unidentified(origin.shown(path));
+      return true;
+    }
+    return !found.identity().equals(cached.identity());
+  }
+
   /** Whether a directory above it may have been closed since this import has examined it. */
   private boolean mayBeNewerThanItsDirectories(Batch batch, CacheEntry change) {
     return change.getTypeValue() != 0
@@ -166,9 +186,9 @@ record NameChanges(
         && (batch.outdated || Messages.instant(change.getCtime()).isAfter(newAfter));
   }
 
-  private static boolean isMade(CacheEntry change, Map<String, Attributes> names) {
-    Attributes now = names.get(CacheTree.text(change.getName()));
-    return (now == null ? 0 : now.inode().value()) != change.getReplaces();
+  private static boolean isMade(CacheEntry change, Map<String, Present> names) {
+    Present now = names.get(CacheTree.text(change.getName()));
+    return (now == null ? 0 : now.attributes().inode().value()) != change.getReplaces();
   }
 
   private void committed(CacheEntry change) {

@@ -1,9 +1,13 @@
 package io.regionfs.origin;
 
 import io.regionfs.data.ReadSink;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.FileIdentity;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
+import io.regionfs.proto.OriginRecord;
+import java.time.Instant;
 
 /**
  * What this host can do with the origin of one cache. Any call may block for ever. Safe for use by
@@ -39,6 +43,22 @@ public interface Origin {
 
   /**
    * @param path as in {@link OriginTree}
+   * @param imported not before the origin was seen to have this version
    */
-  record File(InodeId inode, String path, Version version) {}
+  record File(
+      InodeId inode, String path, Version version, FileIdentity identity, Instant imported) {
+    static File of(Attributes cached, OriginRecord place) {
+      return new File(
+          cached.inode(),
+          CacheTree.text(place.getPath()),
+          Version.of(cached),
+          new FileIdentity(place.getIdentity()),
+          cached.ctime());
+    }
+
+    /** Whether what the origin has at the path may be this file, in any version. */
+    boolean mayBe(FileIdentity found) {
+      return !identity.isKnown() || identity.equals(found);
+    }
+  }
 }

@@ -38,17 +38,19 @@ final class OriginDirectory implements OriginTree {
   private final boolean guarded;
   private final Filesystems filesystems;
   private final OriginModes modes;
+  private final FileIdentities identities;
 
   OriginDirectory(CacheRecord cache) {
-    this(cache, new Filesystems());
+    this(cache, new Filesystems(), new Images());
   }
 
-  OriginDirectory(CacheRecord cache, Filesystems filesystems) {
+  OriginDirectory(CacheRecord cache, Filesystems filesystems, Images images) {
     this.top = NativeText.of(cache.getOrigin());
     this.reader = Messages.credentials(cache.getReader());
     this.guarded = cache.getGuarded();
     this.filesystems = filesystems;
     this.modes = new OriginModes(filesystems, reader, guarded, cache.getOptions().getWritable());
+    this.identities = new FileIdentities(filesystems, images, cache.getOptions().getImmutable());
   }
 
   @FunctionalInterface
@@ -154,6 +156,9 @@ final class OriginDirectory implements OriginTree {
 
   private Found find(int directory, String name, boolean fresh) throws IOException {
     FileStat stat = FilesAt.stat(directory, name, fresh);
+    if (stat.isFile()) {
+      return modes.examine(directory, name, stat).with(identities.of(directory, name, stat));
+    }
     if (!stat.isDirectory()) {
       return modes.examine(directory, name, stat);
     }
@@ -193,8 +198,8 @@ final class OriginDirectory implements OriginTree {
     }
   }
 
-  boolean isFuse(FileStat file) throws IOException {
-    return filesystems.isFuse(file);
+  FileIdentities identities() {
+    return identities;
   }
 
   /**

@@ -8,11 +8,7 @@ import io.regionfs.posix.FileStat;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.proto.CacheRecord;
-import io.regionfs.threads.Environment;
 import java.io.IOException;
-import java.time.Duration;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -30,16 +26,10 @@ final class OriginScan {
   /** PATH_MAX, without the NUL. */
   private static final int MOST_PATH_BYTES = 4095;
 
-  /** A second change within this time may get the same change time. */
-  private static final Duration CLOCK_TICK = Duration.ofMillis(20);
-
-  /** The same for a filesystem that keeps whole seconds. */
-  private static final Duration COARSE_TICK = Duration.ofSeconds(1);
-
-  private final Environment environment;
   private final OriginTree origin;
   private final ImportProgress progress;
   private final boolean keepsLinks;
+  private final boolean hasDisks;
   private final Exclusions excluded;
   private final LinkTargets links;
 
@@ -50,12 +40,11 @@ final class OriginScan {
           .map(mount -> NativeText.of(mount.mountPoint().toString()))
           .collect(Collectors.toSet());
 
-  OriginScan(
-      Environment environment, CacheRecord cache, OriginTree origin, ImportProgress progress) {
-    this.environment = environment;
+  OriginScan(CacheRecord cache, OriginTree origin, ImportProgress progress) {
     this.origin = origin;
     this.progress = progress;
     this.keepsLinks = cache.getKeepsLinks();
+    this.hasDisks = cache.getKeepersByPath();
     this.excluded = new Exclusions(cache.getOptions().getExcludedList());
     this.links =
         new LinkTargets(
@@ -73,15 +62,10 @@ final class OriginScan {
    * @param names of one directory, in the order of its listing
    * @param fresh as for {@link OriginTree#find}
    */
-  Result examine(String directory, List<String> names, Predicate<String> fresh)
-      throws IOException, InterruptedException {
+  Result examine(String directory, List<String> names, Predicate<String> fresh) throws IOException {
     List<String> admitted = names.stream().filter(name -> admitOrReport(directory, name)).toList();
     List<String> refused = new ArrayList<>();
-    Instant examined = environment.timeOfDay();
     Map<String, Found> found = find(directory, admitted, fresh, refused);
-    if (origin.hasChangeTimes()) {
-      settle(directory, found, examined, refused);
-    }
     Map<String, Found> shown = new HashMap<>();
     for (Map.Entry<String, Found> one : found.entrySet()) {
       Found wanted = shownOrReport(directory, one.getKey(), one.getValue());
@@ -133,38 +117,14 @@ final class OriginScan {
     return found;
   }
 
-  /** Looks again at files that have just changed, when a further change would show. */
-  private void settle(
-      String directory, Map<String, Found> found, Instant examined, List<String> refused)
-      throws IOException, InterruptedException {
-    List<String> recent = new ArrayList<>();
-    Duration longest = Duration.ZERO;
-    for (Map.Entry<String, Found> one : found.entrySet()) {
-      Duration pause = pauseAfter(one.getValue().stat(), examined);
-      if (!pause.isZero()) {
-        recent.add(one.getKey());
-        longest = pause.compareTo(longest) > 0 ? pause : longest;
-      }
-    }
-    if (!recent.isEmpty()) {
-      environment.sleep(longest);
-      recent.forEach(found::remove);
-      found.putAll(find(directory, recent, name -> true, refused));
-    }
-  }
-
-  private static Duration pauseAfter(FileStat stat, Instant examined) {
-    boolean coarse = stat.changed().equals(stat.changed().truncatedTo(ChronoUnit.SECONDS));
-    Duration tick = coarse ? COARSE_TICK : CLOCK_TICK;
-    boolean recent = Duration.between(stat.changed(), examined).abs().compareTo(tick) < 0;
-    return stat.isFile() && recent ? tick : Duration.ZERO;
-  }
-
   /** Null if the cache does not show it. */
   private @Nullable Found shownOrReport(String directory, String name, Found found)
       throws IOException {
     String path = OriginDirectory.join(directory, name);
     FileStat stat = found.stat();
+    if (hasDisks && origin.needsIdentity(found) && !found.identity().lasts()) {
+      progress.unidentified(origin.shown(path));
+    }
     if (stat.isFile() || stat.isDirectory()) {
       return noted(path, found);
     }

@@ -302,8 +302,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     InodeId top = new InodeId(place.getCache());
     CacheRecord cache = new CacheTree(cached, top).record();
     LocalOrigin origin = originOf(top);
-    String path = CacheTree.text(place.getPath());
-    return origin.submit(() -> origin.read(cache, file, path, range, sink));
+    return origin.submit(() -> origin.read(cache, file, place, range, sink));
   }
 
   private CompletableFuture<Reply> refresh(InodeId top, boolean begin) {

@@ -1,6 +1,7 @@
 package io.regionfs.origin;
 
 import io.regionfs.meta.Messages;
+import io.regionfs.model.FileIdentity;
 import io.regionfs.model.FileType;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.NativeText;
@@ -24,19 +25,30 @@ interface OriginTree {
    * @param target of a symbolic link; else empty
    * @param restricted whether a server or a directory above the origin has narrowed the rights
    * @param closed whether it is a directory that the origin refuses to list
+   * @param identity of a regular file
    */
-  record Found(FileStat stat, Rights rights, String target, boolean restricted, boolean closed) {
+  record Found(
+      FileStat stat,
+      Rights rights,
+      String target,
+      boolean restricted,
+      boolean closed,
+      FileIdentity identity) {
     Found(FileStat stat, Rights rights, String target, boolean restricted) {
-      this(stat, rights, target, restricted, false);
+      this(stat, rights, target, restricted, false, FileIdentity.NONE);
     }
 
     /** The same directory, which nobody can use because its names are not known. */
     Found asClosed() {
-      return new Found(stat, new Rights(rights.uid(), rights.gid(), 0), "", false, true);
+      return new Found(stat, new Rights(rights.uid(), rights.gid(), 0), "", false, true, identity);
     }
 
     Found with(Rights other) {
-      return new Found(stat, other, target, restricted, closed);
+      return new Found(stat, other, target, restricted, closed, identity);
+    }
+
+    Found with(FileIdentity other) {
+      return new Found(stat, rights, target, restricted, closed, other);
     }
 
     CacheEntry.Builder entry(String name, FileType type) {
@@ -75,6 +87,11 @@ interface OriginTree {
 
   /** Whether {@link FileStat#changed} is a time. Otherwise it only tells versions apart. */
   boolean hasChangeTimes();
+
+  /** Whether it has bytes which only its identity vouches for. An object's ETag does that too. */
+  default boolean needsIdentity(Found found) {
+    return hasChangeTimes() && found.stat().isFile() && found.stat().size() > 0;
+  }
 
   /** The path from this host's root, or the address. */
   String absolute(String path);

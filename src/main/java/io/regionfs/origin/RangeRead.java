@@ -2,6 +2,7 @@ package io.regionfs.origin;
 
 import io.regionfs.data.ReadSink;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.FileIdentity;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -20,7 +21,9 @@ final class RangeRead implements AutoCloseable {
   /** Of each end. The kernel would end a read of whole blocks at the size that it knows. */
   private static final int SAMPLE_BYTES = (16 << 10) - 1;
 
+  private final Origin.File wanted;
   private final Version version;
+  private final FileIdentities identities;
   private final long offset;
   private final int length;
   private final long memory;
@@ -30,8 +33,10 @@ final class RangeRead implements AutoCloseable {
   private OptionalLong sample = OptionalLong.empty();
   private Fingerprints.@Nullable Print print;
 
-  RangeRead(Version version, OriginRead range) {
-    this.version = version;
+  RangeRead(Origin.File wanted, OriginRead range, FileIdentities identities) {
+    this.wanted = wanted;
+    this.version = wanted.version();
+    this.identities = identities;
     this.offset = range.getOffset();
     this.length = range.getLength();
     this.mostHoles = HoleMaps.mostHoles(range);
@@ -60,8 +65,7 @@ final class RangeRead implements AutoCloseable {
    * @param sampled whether the caller has an earlier sample of the file
    * @param prints whether the caller wants a fingerprint
    */
-  boolean from(int file, Filesystems filesystems, boolean sampled, boolean prints)
-      throws IOException {
+  boolean from(int file, boolean sampled, boolean prints) throws IOException {
     FileStat before = FilesAt.stat(file, "");
     if (!version.isOf(before)) { // cached attributes of a network filesystem may be older
       before = FilesAt.stat(file, "", true);
@@ -69,10 +73,14 @@ final class RangeRead implements AutoCloseable {
     if (!version.isOf(before)) {
       return false;
     }
-    boolean fuse = filesystems.isFuse(before);
+    FileIdentity identity = identities.of(file, "", before);
+    if (!wanted.mayBe(identity)) {
+      return false;
+    }
     OptionalLong ends = OptionalLong.empty();
     long done = length;
-    if (fuse) {
+    if (needsSample(before)) {
+      bypassFusePages(file, before);
       if (!readWithSample(file, sampled)) {
         return false;
       }
@@ -95,21 +103,22 @@ final class RangeRead implements AutoCloseable {
       throw new IOException("it has fewer bytes than its size says");
     }
     if (prints && ends.isPresent()) {
-      print = new Fingerprints.Print(before.inode(), version.size(), ends.getAsLong());
+      print =
+          new Fingerprints.Print(
+              identities.ofInode(file, before, identity), version.size(), ends.getAsLong());
     }
     return true;
   }
 
   /** As {@link io.regionfs.data.Origins#identify}. Returns false for another version. */
-  boolean identify(int file, Filesystems filesystems, Samples.OfFile earlier, ReadSink sink)
-      throws IOException {
+  boolean identify(int file, Samples.OfFile earlier, ReadSink sink) throws IOException {
     FileStat now = FilesAt.stat(file, "", true);
-    if (!version.isOf(now)) {
+    if (!version.isOf(now) || !wanted.mayBe(identities.of(file, "", now))) {
       return false;
     }
     OptionalLong ends = OptionalLong.of(0);
-    if (version.size() > OriginService.MOST_BYTES && filesystems.isFuse(now)) {
-      boolean unused = setDirect(file, true);
+    if (version.size() > OriginService.MOST_BYTES && needsSample(now)) {
+      bypassFusePages(file, now);
       ends = earlier.first().isPresent() ? earlier.first() : sampleAt(file, version.size(), true);
       if (ends.isEmpty() || !earlier.offer(ends.getAsLong())) {
         return false;
@@ -120,6 +129,17 @@ final class RangeRead implements AutoCloseable {
     return true;
   }
 
+  private boolean needsSample(FileStat stat) {
+    return !wanted.identity().isKnown() || identities.filesystems().isFuse(stat);
+  }
+
+  /** They may be older than the attributes. FUSE needs no alignment. */
+  private void bypassFusePages(int file, FileStat stat) {
+    if (identities.filesystems().isFuse(stat)) {
+      boolean unused = setDirect(file, true);
+    }
+  }
+
   /** For a buffer with the whole file. */
   private long sampleOfBuffer() {
     int end = Math.min(length, SAMPLE_BYTES);
@@ -128,7 +148,6 @@ final class RangeRead implements AutoCloseable {
 
   /** Returns false if the file does not end at its size, or its sample changes meanwhile. */
   private boolean readWithSample(int file, boolean sampled) throws IOException {
-    boolean unused = setDirect(file, true); // FUSE needs no alignment
     if (length == version.size()) {
       return readWhole(file);
     }
@@ -187,10 +206,10 @@ final class RangeRead implements AutoCloseable {
   }
 
   /** Returns fewer bytes only at the file's end. */
-  static long read(int file, long address, long from, long wanted) throws IOException {
+  static long read(int file, long address, long from, long bytes) throws IOException {
     long done = 0;
-    for (long got = 1; got > 0 && done < wanted; done += got) {
-      got = LibC.INSTANCE.pread(file, address + done, wanted - done, from + done);
+    for (long got = 1; got > 0 && done < bytes; done += got) {
+      got = LibC.INSTANCE.pread(file, address + done, bytes - done, from + done);
       if (got < 0) {
         throw FilesAt.failure();
       }
@@ -218,8 +237,8 @@ final class RangeRead implements AutoCloseable {
 
   static boolean setDirect(int file, boolean direct) {
     int flags = LibC.INSTANCE.fcntl(file, LibC.F_GETFL, 0);
-    int wanted = direct ? flags | LibC.O_DIRECT : flags & ~LibC.O_DIRECT;
-    return flags >= 0 && LibC.INSTANCE.fcntl(file, LibC.F_SETFL, wanted) >= 0;
+    int next = direct ? flags | LibC.O_DIRECT : flags & ~LibC.O_DIRECT;
+    return flags >= 0 && LibC.INSTANCE.fcntl(file, LibC.F_SETFL, next) >= 0;
   }
 
   private static long wholeBlocks(long bytes) {

@@ -9,9 +9,10 @@ import java.util.OptionalLong;
 
 /**
  * Tells the versions of a file apart if its attributes do not. A FUSE filesystem such as rclone
- * shows old attributes for minutes, while it reads the new bytes. So the first <i>sample</i> of a
- * file, a checksum of its two ends, becomes part of its version. The host at which the cache was
- * added decides which sample was the first. Safe for use by many threads.
+ * shows old attributes for minutes, while it reads the new bytes, and some files have no identity.
+ * So the first <i>sample</i> of a file, a checksum of its two ends, becomes part of its version.
+ * The host at which the cache was added decides which sample was the first. Safe for use by many
+ * threads.
  */
 final class Samples {
   private static final int MOST_REMEMBERED = 100_000;

@@ -5,8 +5,10 @@ import static java.util.function.Predicate.not;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FileIdentity;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.origin.CacheTree.Present;
 import io.regionfs.origin.NameChanges.Batch;
 import io.regionfs.origin.OriginTree.Found;
 import io.regionfs.proto.CacheImport;
@@ -41,9 +43,6 @@ import org.slf4j.LoggerFactory;
 final class TreeImport {
   private static final Logger LOG = LoggerFactory.getLogger(TreeImport.class);
 
-  /** By so much the origin's clock may be behind. */
-  private static final Duration CLOCK_SKEW = Duration.ofMinutes(5);
-
   /** A thread asks for help if the rest of its directory would take longer. */
   private static final Duration ALONE = Duration.ofSeconds(1);
 
@@ -75,15 +74,15 @@ final class TreeImport {
     this.origin = origin;
     this.threads = threads;
     this.directories = new DirectoryRights(tree, cache, origin);
-    this.scan = new OriginScan(environment, cache, origin, progress);
+    this.scan = new OriginScan(cache, origin, progress);
     boolean writable = cache.getOptions().getWritable();
-    Instant newAfter = environment.timeOfDay().minus(CLOCK_SKEW);
+    Instant newAfter = environment.timeOfDay().minus(Version.CLOCK_SKEW);
     this.changes = new NameChanges(tree, origin, directories, progress, writable, newAfter);
   }
 
   @FunctionalInterface
   private interface Step {
-    void run() throws IOException, InterruptedException;
+    void run() throws IOException;
   }
 
   /**
@@ -107,7 +106,7 @@ final class TreeImport {
     return !state().getFinished() && cache.getOptions().equals(other.getOptions());
   }
 
-  private void importTop() throws IOException, InterruptedException {
+  private void importTop() throws IOException {
     origin.load(progress, tree::checkRoom);
     Attributes present = tree.lookup("");
     Found top = directories.narrowed("", scan.noted("", directories.examine("")), present);
@@ -138,13 +137,12 @@ final class TreeImport {
       }
     } catch (IOException e) {
       failed(path, String.valueOf(e.getMessage()));
-    } catch (InterruptedException | RuntimeException e) {
+    } catch (RuntimeException e) {
       stop(path, e);
     }
   }
 
-  private void importDirectory(InodeId directory, String path)
-      throws IOException, InterruptedException {
+  private void importDirectory(InodeId directory, String path) throws IOException {
     OriginTree.Listing listing;
     try {
       listing = origin.list(path);
@@ -156,7 +154,7 @@ final class TreeImport {
       return;
     }
     try (listing) {
-      Map<String, Attributes> present = tree.list(directory);
+      Map<String, Present> present = tree.list(directory);
       Set<String> listed = new LinkedHashSet<>(listing.names());
       Deque<Step> left = new ConcurrentLinkedDeque<>();
       for (List<String> names : batches(List.copyOf(listed))) {
@@ -196,8 +194,8 @@ final class TreeImport {
   }
 
   private void importNames(
-      InodeId directory, String path, List<String> names, Map<String, Attributes> present)
-      throws IOException, InterruptedException {
+      InodeId directory, String path, List<String> names, Map<String, Present> present)
+      throws IOException {
     OriginScan.Result found = scan.examine(path, names, present::containsKey);
     List<String> examined = names.stream().filter(not(found.refused()::contains)).toList();
     commit(new Batch(directory, path, examined, found.shown(), present, false));
@@ -217,7 +215,7 @@ final class TreeImport {
    * Replaces one file by the version that the origin has now, or else removes its name. The new
    * version may have the old attributes: see {@link Samples}.
    */
-  void takeOver(InodeId file, String path) throws IOException, InterruptedException {
+  void takeOver(InodeId file, String path) throws IOException {
     String parent = OriginDirectory.parentOf(path);
     String name = OriginDirectory.nameOf(path);
     Attributes old = tree.lookup(path);
@@ -239,7 +237,14 @@ final class TreeImport {
     }
     found.values().removeIf(one -> one.stat().isDirectory()); // only a whole import fills it
     InodeId directory = tree.lookup(parent).inode();
-    commit(new Batch(directory, parent, List.of(name), found, Map.of(name, old), true));
+    commit(
+        new Batch(
+            directory,
+            parent,
+            List.of(name),
+            found,
+            Map.of(name, new Present(old, FileIdentity.NONE)),
+            true));
   }
 
   private void finish() {

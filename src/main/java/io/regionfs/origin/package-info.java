@@ -2,9 +2,10 @@
  * Caches of other directories and of buckets, their <i>origins</i>: imports their trees, and reads
  * their files.
  *
- * <p>Invariant: bytes leave this package only if the origin had the inode's version after they were
- * read. Every system call on an origin is made by {@link io.regionfs.origin.OriginDirectory}, with
- * the rights of the cache's user, in a thread that no request depends on.
+ * <p>Invariant: bytes leave this package only if the origin had the inode's identity and version
+ * after they were read. Every system call on an origin is made by {@link
+ * io.regionfs.origin.OriginDirectory}, with the rights of the cache's user, in a thread that no
+ * request depends on.
  */
 @NullMarked
 package io.regionfs.origin;

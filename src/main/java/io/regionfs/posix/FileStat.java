@@ -53,7 +53,7 @@ public record FileStat(
         time(address + 96));
   }
 
-  private static Instant time(long address) {
+  static Instant time(long address) {
     return Instant.ofEpochSecond(Memory.getLong(address), Memory.getInt(address + 8));
   }
 

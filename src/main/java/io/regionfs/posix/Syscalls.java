@@ -41,6 +41,7 @@ public final class Syscalls {
   public static final long MOUNT_SETATTR = 442;
   public static final long MOVE_MOUNT = 429;
   public static final long MREMAP = choose(25, 216);
+  public static final long NAME_TO_HANDLE_AT = choose(303, 264);
   public static final long OPEN = choose(2, NONE);
   public static final long OPENAT = choose(257, 56);
   public static final long OPENAT2 = 437;

@@ -1,9 +1,11 @@
 package io.regionfs.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.Shell;
+import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -45,6 +47,39 @@ class DiskCacheIT {
       // Each byte leaves the disk once: the second epoch finds the mount's pages.
       assertThat(out)
           .containsPattern("loaded 0 B from its origin and 8\\d\\.\\d MiB from the hosts. disks");
+    }
+  }
+
+  @Test
+  void anOriginThatCannotTellFilesApartIsLoadedAgainUnlessItIsImmutable() throws Exception {
+    assumeThat(Path.of("/usr/bin/rclone")).as("rclone").exists();
+    String jobs =
+        """
+        export R=$1; mkdir served origin
+        cat >write <<'END'
+        { head -c 100K /dev/zero; echo $1; head -c 100K /dev/zero; } >served/f; touch -d 2020-01-01 served/f
+        END
+        job() {
+          "$R" run "$PWD/mnt" --hosts localhost --memory 16M --disk-cache disk --cache set=origin $2 \\
+            -- sh -ec "cmp served/f mnt/set/f; $1" 2>&1
+        }
+        sh write 1
+        rclone mount --daemon --config /dev/null --cache-dir rclone "$PWD/served" "$PWD/origin"
+        job 'sh write 2; $R cache refresh mnt/set; cmp served/f mnt/set/f'
+        sh write 3; job true
+        echo promised; job true --cache-immutable; job '$R cache refresh mnt/set' --cache-immutable
+        """;
+    try (ClusterFixture none = new ClusterFixture()) {
+      String[] said =
+          none.shell
+              .run("env", "-C", none.directory, "sh", "-ec", jobs, "jobs", Shell.REGIONFS)
+              .succeeded()
+              .out()
+              .split("promised", -1);
+      assertThat(said[0]).contains("for later jobs", "give --cache-immutable", "1 replaced");
+      assertThat(said[1])
+          .contains("0 replaced", "loaded 0 B from its origin")
+          .doesNotContain("cannot tell");
     }
   }
 

@@ -70,7 +70,7 @@ class CacheNamesTest {
   }
 
   private void addOptions(TestCache cache, boolean writable, String... excluded) {
-    var options = new CacheMessages.Options(cache.top.value(), List.of(excluded), writable);
+    var options = new CacheMessages.Options(cache.top.value(), List.of(excluded), writable, null);
     var unused = first.caches().addOptions(options);
   }
 

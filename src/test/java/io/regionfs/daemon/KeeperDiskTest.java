@@ -219,6 +219,19 @@ class KeeperDiskTest {
         .isLessThan(bytes() + size);
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {SAMPLE, 3 * MIB})
+  void aFileWithTheSameSizeAndTimesIsNotTakenFromTheDisk(int size) throws IOException {
+    Path labels = origin.resolve("fold/labels");
+    files.put("fold/labels", TestCache.write(labels, size, 1));
+    byte[] twin = TestCache.writeTwin(labels);
+    assertThat(new Job(4 * MIB).epoch()).isEqualTo(1);
+    TestCache.swapInTwin(labels);
+    files.put("fold/labels", twin);
+    assertThat(new Job(4 * MIB).epoch()).isEqualTo(1);
+    assertThat(new Job(4 * MIB).epoch()).isZero();
+  }
+
   @Test
   void aDataSetThatExceedsTheDisksKeepsAFixedPartUntilAnotherReplacesIt() throws IOException {
     diskBytes = 5 * MIB;

@@ -34,7 +34,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Reads a cache at random while its origin changes, memory fills up, disks fail and hosts are lost.
- * A read gives one whole version, never an older one than the last refresh or read has shown.
+ * A read gives one whole version, never an older one than the last refresh or read has shown. A new
+ * version may be a {@linkplain TestCache#writeTwin twin}, whose directory is renamed into place.
  * {@code -Dregionfs.seed=N} runs another seed.
  */
 @Tag("slow")
@@ -50,6 +51,9 @@ class OriginModelTest {
 
   /** Of each file, the versions that an open may find, the oldest first. */
   private final Map<String, List<byte[]>> versions = new TreeMap<>();
+
+  /** The bytes of the twins of the latest versions. */
+  private final Map<String, byte[]> twins = new TreeMap<>();
 
   private final List<Held> held = new ArrayList<>();
   private boolean disks;
@@ -74,7 +78,7 @@ class OriginModelTest {
     }
     Path origin = Files.createDirectory(here.toRealPath().resolve("origin"));
     for (int i = 0; i < FILES; i++) {
-      change(origin, "f" + i);
+      change(origin, i + "/f");
     }
     cluster.addAll(3, HOST_BYTES);
     TestCache cache = new TestCache(cluster, cluster.nodes.get(0), origin);
@@ -86,7 +90,7 @@ class OriginModelTest {
 
   private void step(TestCache cache, int step) {
     NodeHost host = cluster.nodes.get(random.nextInt(3));
-    String name = "f" + random.nextInt(FILES);
+    String name = random.nextInt(FILES) + "/f";
     List<byte[]> possible = Objects.requireNonNull(versions.get(name));
     if (step % (STEPS / 2) == STEPS / 4) {
       lose(cache, host);
@@ -126,10 +130,19 @@ class OriginModelTest {
   }
 
   private void change(Path origin, String name) {
+    byte[] twin = twins.remove(name);
+    if (twin != null) {
+      TestCache.swapInTwin(origin.resolve(name));
+      Objects.requireNonNull(versions.get(name)).add(twin);
+      return;
+    }
     int size = SIZES[random.nextInt(SIZES.length)];
     byte[] bytes = TestCache.write(origin.resolve(name), size, random.nextLong());
     if (random.nextBoolean()) {
       punchHoles(origin.resolve(name), bytes);
+    }
+    if (random.nextInt(4) > 0) {
+      twins.put(name, TestCache.writeTwin(origin.resolve(name)));
     }
     versions.computeIfAbsent(name, key -> new ArrayList<>()).add(bytes);
   }

@@ -15,11 +15,13 @@ import io.regionfs.posix.Memory;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedBucket;
 import io.regionfs.simulation.SimulatedCluster;
+import io.regionfs.testing.Twins;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
@@ -100,13 +102,45 @@ final class TestCache {
       Instant before = Files.exists(file) ? Files.getLastModifiedTime(file).toInstant() : null;
       Files.write(file, bytes);
       if (before != null) {
-        // An import waits in simulated time for the kernel's clock to tick, which is in vain.
+        // A read waits in simulated time for the kernel's clock to tick, which is in vain.
         Files.setLastModifiedTime(file, FileTime.from(before.plusSeconds(1)));
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
     return bytes;
+  }
+
+  /**
+   * Writes a file outside of the origin that has the size and times of this one, and differs only
+   * in its middle. The file must be alone in a directory at the top of the origin.
+   */
+  static byte[] writeTwin(Path file) {
+    try {
+      byte[] bytes = Files.readAllBytes(file);
+      bytes[bytes.length / 2]++;
+      Files.createDirectories(twinDirectory(file));
+      Twins.equalizeTimes(
+          file, Files.write(twinDirectory(file).resolve(file.getFileName()), bytes));
+      return bytes;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** A rename of the file itself would change its ctime. */
+  static void swapInTwin(Path file) {
+    try {
+      Files.delete(file);
+      Files.move(twinDirectory(file), file.getParent(), StandardCopyOption.ATOMIC_MOVE);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static Path twinDirectory(Path file) {
+    Path directory = Objects.requireNonNull(file.getParent());
+    return directory.resolve("../../twin-" + directory.getFileName()).normalize();
   }
 
   InodeId inode(NodeHost host, String path) {

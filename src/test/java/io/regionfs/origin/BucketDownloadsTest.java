@@ -7,6 +7,7 @@ import io.regionfs.bucket.AccessKeys;
 import io.regionfs.bucket.MockBucket;
 import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FileIdentity;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
@@ -15,6 +16,7 @@ import io.regionfs.proto.OriginRead;
 import io.regionfs.testing.Polling;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
@@ -53,7 +55,9 @@ class BucketDownloadsTest {
             InodeId.ROOT,
             "a",
             Version.of(
-                Objects.requireNonNull(tree.find("", List.of("a"), any -> true).get("a")).stat()));
+                Objects.requireNonNull(tree.find("", List.of("a"), any -> true).get("a")).stat()),
+            FileIdentity.NONE,
+            Instant.EPOCH);
   }
 
   @AfterEach

@@ -3,13 +3,13 @@ package io.regionfs.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.model.InodeId;
-import io.regionfs.posix.FileStat;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.NativeText;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -33,9 +33,10 @@ abstract class OriginContract {
     String path = NativeText.of(name);
     OriginTree tree = origin.tree(cache);
     tree.load(path);
-    FileStat stat =
-        Objects.requireNonNull(tree.find("", List.of(path), any -> true).get(path)).stat();
-    return new Origin.File(InodeId.ROOT, path, Version.of(stat));
+    OriginTree.Found found =
+        Objects.requireNonNull(tree.find("", List.of(path), any -> true).get(path));
+    return new Origin.File(
+        InodeId.ROOT, path, Version.of(found.stat()), found.identity(), Instant.EPOCH);
   }
 
   /** Null if the origin has not that version. */

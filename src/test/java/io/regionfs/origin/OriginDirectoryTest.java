@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.model.FileIdentity;
+import io.regionfs.model.InodeId;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.processes.ActingUser;
@@ -15,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -172,8 +175,9 @@ class OriginDirectoryTest {
       throws IOException {
     byte[] bytes = new byte[length];
     OriginRead range = OriginRead.newBuilder().setOffset(offset).setLength(length).build();
-    try (RangeRead read = new RangeRead(version, range)) {
-      if (!origin.withFile(path, file -> read.from(file, new Filesystems(), false, true))) {
+    var wanted = new Origin.File(InodeId.ROOT, path, version, FileIdentity.NONE, Instant.EPOCH);
+    try (RangeRead read = new RangeRead(wanted, range, origin.identities())) {
+      if (!origin.withFile(path, file -> read.from(file, false, true))) {
         return null;
       }
       read.passTo((from, count) -> Memory.get(from, bytes, 0, count));

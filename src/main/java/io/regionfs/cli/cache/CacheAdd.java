@@ -18,7 +18,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Makes a cache and imports its origin. Leaves no cache that programs could not use. */
 record CacheAdd(
-    Importer importer, Path directory, boolean share, List<String> excluded, boolean writable) {
+    Importer importer,
+    Path directory,
+    boolean share,
+    List<String> excluded,
+    boolean writable,
+    boolean immutable) {
 
   /**
    * @param origin a real path
@@ -112,7 +117,7 @@ record CacheAdd(
   private CacheDirectory begin(LongFunction<CacheMessages.Add> request) throws IOException {
     CacheDirectory cache = CacheDirectory.begin(directory, request);
     try {
-      cache.addOptions(excluded, writable);
+      cache.addOptions(excluded, writable, immutable);
     } catch (CommandException e) {
       throw undo(cache, String.valueOf(e.getMessage()));
     }

@@ -108,6 +108,12 @@ public final class CacheCommand implements Runnable {
                   "Let programs make files beside those of the origin, such as indexes. The new"
                       + " files never reach the origin.")
           boolean writable,
+      @Option(
+              names = "--immutable",
+              description =
+                  "Promise that no file of the origin ever gets other bytes. Later caches then use"
+                      + " the disk cache even if the origin cannot tell its files apart.")
+          boolean immutable,
       @Mixin ExcludeOption exclude,
       @Mixin BucketOptions bucket,
       @Mixin JsonOption json,
@@ -120,7 +126,8 @@ public final class CacheCommand implements Runnable {
       throws IOException {
     List<String> excluded = exclude.patterns(subcommand("add"));
     CacheAdd add =
-        new CacheAdd(Importer.of(commandLine(), json), directory, share, excluded, writable);
+        new CacheAdd(
+            Importer.of(commandLine(), json), directory, share, excluded, writable, immutable);
     if (BucketAddress.isOne(origin)) {
       if (keepLinks) {
         throw wrongAdd("a bucket has no links: leave out --keep-links");
@@ -183,7 +190,7 @@ public final class CacheCommand implements Runnable {
           Path directory) {
     List<String> excluded = exclude.patterns(subcommand("refresh"));
     CacheDirectory cache = CacheDirectory.of(directory);
-    cache.addOptions(excluded, false);
+    cache.addOptions(excluded, false, false);
     return new CacheRefresh(Importer.of(commandLine(), json), cache.top()).run(true);
   }
 

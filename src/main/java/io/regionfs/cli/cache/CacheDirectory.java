@@ -57,9 +57,10 @@ record CacheDirectory(MountedPath top, boolean disposable) {
     return MountTable.now().above(real).filter(one -> one.hasOption("allow_other")).isPresent();
   }
 
-  void addOptions(List<String> excluded, boolean writable) {
-    if (writable || !excluded.isEmpty()) {
-      var options = new CacheMessages.Options(top.inode(), excluded, writable);
+  void addOptions(List<String> excluded, boolean writable, boolean immutable) {
+    if (writable || immutable || !excluded.isEmpty()) {
+      var options =
+          new CacheMessages.Options(top.inode(), excluded, writable, immutable ? true : null);
       var unused = top.node().control().ask(ControlCommand.CACHE_OPTIONS, options);
     }
   }

@@ -40,6 +40,9 @@ record CacheRefresh(Importer importer, MountedPath top) {
               + (importer.ownsCluster() ? "--cache-share" : "'cache add --share'")
               + " would admit them");
     }
+    if (done.unidentified() != null) {
+      err.println(unidentified(done.unidentified(), changes));
+    }
     err.flush();
     String shown =
         done.failed() > 0
@@ -62,6 +65,17 @@ record CacheRefresh(Importer importer, MountedPath top) {
                   : "then run 'regionfs cache refresh'"));
     }
     return ExitCodes.DONE;
+  }
+
+  private String unidentified(String file, boolean refreshes) {
+    return ("the origin cannot tell %s from another file with the same size and times, so %s."
+            + " If the origin never changes, %s")
+        .formatted(
+            file,
+            refreshes
+                ? "such files may be loaded again"
+                : "the disk cache does not keep such files for later jobs",
+            importer.ownsCluster() ? "give --cache-immutable" : "add the cache with --immutable");
   }
 
   private static String found(CacheMessages.Import state) {

@@ -39,6 +39,13 @@ public final class JobCacheOptions {
   private boolean writable;
 
   @Option(
+      names = "--cache-immutable",
+      description =
+          "Promise that no file of the origins ever gets other bytes. Later jobs then use the disk"
+              + " cache even if an origin cannot tell its files apart.")
+  private boolean immutable;
+
+  @Option(
       names = "--cache-keep-links",
       description = "Keep links that lead out of an origin, also if the mount admits other users.")
   private boolean keepLinks;
@@ -71,7 +78,7 @@ public final class JobCacheOptions {
    */
   Map<Path, String> plan(String mountPoint, List<Path> persisted) throws IOException {
     if (pairs.isEmpty()
-        && (writable || share || keepLinks || user != null || !excluded.isEmpty())) {
+        && (writable || immutable || share || keepLinks || user != null || !excluded.isEmpty())) {
       throw new IllegalArgumentException("the options for caches need --cache SUBDIR=ORIGIN");
     }
     if (user != null && hasBucket()) {
@@ -136,7 +143,7 @@ public final class JobCacheOptions {
     if (!Files.isDirectory(parent)) {
       Files.createDirectories(parent);
     }
-    CacheAdd add = new CacheAdd(importer, directory, share, excluded, writable);
+    CacheAdd add = new CacheAdd(importer, directory, share, excluded, writable, immutable);
     int unused =
         BucketAddress.isOne(origin)
             ? add.ofBucket(BucketAddress.parse(origin), buckets)

@@ -3,6 +3,7 @@ package io.regionfs.cache.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.regionfs.StoredState;
 import io.regionfs.cache.disk.PieceStore.Found;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.mounts.MountTable;
@@ -184,5 +185,29 @@ class PieceFilesTest {
     } else {
       assertThat(refusal.orElseThrow()).contains(reason, type);
     }
+  }
+
+  @Test
+  void thePiecesOfTheNinthReleaseGiveWayToThoseWithAnIdentity(@TempDir Path stored)
+      throws Exception {
+    StoredState.RELEASE_0_9_0.unpack(stored);
+    Files.move(stored.resolve("disk/regionfs-cache-0"), own());
+    List<Path> old;
+    try (Stream<Path> all = Files.walk(own())) {
+      old =
+          all.filter(file -> PieceKey.FILE_NAME.matcher(file.toFile().getName()).matches())
+              .toList();
+    }
+    PieceFiles store = open(40);
+    String origin = String.join("\0", "/var/tmp/stored/origin", "", "0");
+    for (String piece :
+        List.of("sample 0", "train/large 0", "train/large 1", "train/sparse 0", "train/sparse 1")) {
+      String[] parts = piece.split(" ", -1);
+      PieceKey key = new PieceKey(origin, parts[0], Integer.parseInt(parts[1]), "with an identity");
+      assertThat(read(store, key, 0, BYTES)).as("no damage").isEqualTo(Found.NOTHING);
+      assertThat(write(store, key)).isTrue();
+      assertThat(read(store, key, 0, BYTES)).isEqualTo(Found.PIECE);
+    }
+    assertThat(pieces()).containsExactlyInAnyOrderElementsOf(old);
   }
 }

@@ -65,6 +65,7 @@ class JobCacheOptionsTest {
   @Test
   void optionsWithoutAnEffectAreRefused() {
     assertRefused("need --cache", "--cache-writable");
+    assertRefused("need --cache", "--cache-immutable");
     assertRefused("need --cache", "--cache-exclude=*.tmp");
     assertRefused("no links", "--cache=a=s3://data", "--cache-keep-links");
     assertRefused("without --cache-user", "--cache=a=s3://data", "--cache-user=0");

@@ -259,7 +259,8 @@ public final class CacheCommands {
         parent.toBuilder()
             .setPath(path.concat(wanted.getName()))
             .setClosed(wanted.getClosed())
-            .setHoleBytes(wanted.getHoleBytes());
+            .setHoleBytes(wanted.getHoleBytes())
+            .setIdentity(wanted.getIdentity());
     if (now.revision() >= Revision.CACHES_KEEP_IDENTITY
         && wanted.getType() == FileType.FILE_TYPE_FILE
         && replaced != null

@@ -297,6 +297,7 @@ public class Inode {
             .setDevice(device())
             .setSealed(hasOrigin || Seals.isSealed(this))
             .setFirstVersion(place.getFirstVersion())
+            .setIdentity(place.getIdentity())
             .setSealPending(Seals.isPending(this))
             .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this));
     if (layout.part(0).hasBackups()) {
