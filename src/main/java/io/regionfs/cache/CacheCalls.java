@@ -155,43 +155,31 @@ public final class CacheCalls {
     if (copy.isWhole()) {
       return CompletableFuture.completedFuture(answer(copy, range, null));
     }
-    return CompletableFuture.completedFuture(range)
-        .thenComposeAsync(asked -> fetch(copy, asked), context.pool().demanded());
+    Duration wait = range.getAtOnce() ? Duration.ZERO : RangeWaits.LONGEST_WAIT;
+    return fetches
+        .load(() -> admit(copy, range), CachedCopy.pieceAt(offset), wait)
+        .handle(
+            (done, failure) ->
+                failure != null || done ? answer(copy, range, failure) : notYet(copy));
   }
 
-  private CompletableFuture<CacheReply> fetch(CachedCopy copy, WantRange range) {
-    if (!copy.awaits(CachedCopy.pieceAt(range.getOffset()))) { // or the call may be a repetition
+  /** As {@link Fetches#load} needs it. */
+  private @Nullable CachedCopy admit(CachedCopy copy, WantRange range) {
+    int piece = CachedCopy.pieceAt(range.getOffset());
+    if (!copy.awaits(piece)) { // or the call may be a repetition
       admission.onWanted(
           copy.file(),
           new Range(range.getOffset(), range.getLength(), range.getUntil()),
           range.getTicket());
     }
     // Hosts that disagree on a span's keeper must not wait for each other.
-    boolean waits =
-        copy.awaitsAny()
-            && (!context.peers().isSpread(copy.file())
-                || context.peers().keeps(copy.file(), CachedCopy.pieceAt(range.getOffset())));
-    Fetch fetch = waits ? fetches.fetchOf(copy) : null;
-    CompletableFuture<Void> fetched =
-        fetch != null
-            ? fetch.need(range.getOffset(), range.getLength())
-            : CompletableFuture.completedFuture(null);
-    return context
-        .environment()
-        .completeAfter(
-            fetched.thenApply(done -> true),
-            range.getAtOnce() ? Duration.ZERO : RangeWaits.LONGEST_WAIT,
-            false)
-        .handle(
-            (done, failure) ->
-                failure != null || done || fetch == null
-                    ? answer(copy, range, failure)
-                    : notYet(fetch));
+    Peers peers = context.peers();
+    return !peers.isSpread(copy.file()) || peers.keeps(copy.file(), piece) ? copy : null;
   }
 
-  private static CacheReply notYet(Fetch fetch) {
+  private CacheReply notYet(CachedCopy copy) {
     CacheReply.Builder reply = CacheReply.newBuilder();
-    fetch.originIdleNanos().ifPresent(reply::setOriginIdleNanos);
+    fetches.originIdleNanos(copy).ifPresent(reply::setOriginIdleNanos);
     return reply.build();
   }
 

@@ -1,6 +1,5 @@
 package io.regionfs.cache;
 
-import static io.regionfs.cache.copies.CachedCopy.pieceAt;
 import static io.regionfs.cache.copies.CachedCopy.startOf;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
@@ -71,19 +70,8 @@ final class Fetch {
     return upstream.originIdleNanos();
   }
 
-  /**
-   * Completes when the copy awaits nothing of the range, or this fetch has ended. Does not wait.
-   */
-  CompletableFuture<Void> need(long offset, int length) {
-    CompletableFuture<?>[] arrivals =
-        IntStream.rangeClosed(pieceAt(offset), pieceAt(offset + length - 1))
-            .mapToObj(this::need)
-            .toArray(CompletableFuture<?>[]::new);
-    startStreams();
-    return CompletableFuture.allOf(arrivals);
-  }
-
-  private CompletableFuture<Void> need(int piece) {
+  /** Completes when the copy does not await the piece, or this fetch has ended. Does not wait. */
+  CompletableFuture<Void> need(int piece) {
     int end = claimNeeded(piece);
     CompletableFuture<Void> arrival = copy.arrivalOf(piece);
     try {
@@ -93,26 +81,26 @@ final class Fetch {
     } catch (RejectedExecutionException | OutOfMemoryError e) {
       IntStream.range(piece, end).forEach(claimed -> finish(claimed, e));
     }
+    startStreams();
     return arrival;
   }
 
   /**
-   * As {@link #need}, but waits. The calling thread fetches the piece, unless another is at that.
-   * If it is interrupted, the others who wait go on without the piece.
+   * As {@link #need}, but the calling thread fetches the piece and its batch, unless another is at
+   * that. If it is interrupted, the others who wait go on without the piece.
+   *
+   * @param whenClaimed gets the piece's arrival first, which comes before the batch has ended
    */
-  void fetchNow(int piece) {
-    context.pool().await(copy.inode(), fetchHere(piece));
-  }
-
-  /** As {@link #fetchNow}, but does not wait for another thread that has claimed the piece. */
-  CompletableFuture<Void> fetchHere(int piece) {
+  @CanIgnoreReturnValue
+  CompletableFuture<Void> fetchHere(int piece, Consumer<CompletableFuture<Void>> whenClaimed) {
     int end = claimNeeded(piece);
     CompletableFuture<Void> arrival = copy.arrivalOf(piece);
     AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
-    if (end > piece) {
-      try {
-        startStreams();
-      } finally {
+    try {
+      startStreams();
+      whenClaimed.accept(arrival);
+    } finally {
+      if (end > piece) {
         queue.runNow(flight -> failure.set(fetch(piece, end, flight)));
       }
     }
@@ -120,6 +108,11 @@ final class Fetch {
       throw e;
     }
     return arrival;
+  }
+
+  /** As {@link #fetchHere}, but also waits for another thread that has claimed the piece. */
+  void fetchNow(int piece) {
+    context.pool().await(copy.inode(), fetchHere(piece, arrival -> {}));
   }
 
   /**

@@ -8,9 +8,12 @@ import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Admits pieces, and has the {@link Fetch} of each copy that awaits some. Thread-safe. */
@@ -76,6 +79,37 @@ final class Fetches {
     FetchQueue queue = context.queues().of(copy.file());
     return running.computeIfAbsent(
         copy.number(), number -> new Fetch(context, copy, queue, () -> running.remove(number)));
+  }
+
+  /**
+   * Gets a piece into this host's memory for another host, whatever the file's size. One thread of
+   * the pool admits the piece, and reads it from the {@link Upstream}. Does not wait.
+   *
+   * @param admit returns the copy that is to have the piece; null: the other host does not wait
+   * @return completes with false if the piece is still under way after the wait
+   */
+  CompletableFuture<Boolean> load(Supplier<@Nullable CachedCopy> admit, int piece, Duration wait) {
+    CompletableFuture<CompletableFuture<Void>> claimed = new CompletableFuture<>();
+    Runnable fetch =
+        () -> {
+          CachedCopy copy = admit.get();
+          if (copy != null && copy.awaitsAny()) {
+            fetchOf(copy).fetchHere(piece, claimed::complete);
+          }
+        };
+    CompletableFuture<Void> task =
+        CompletableFuture.completedFuture(null).thenRunAsync(fetch, context.pool().demanded());
+    // Without a claim, the task's own end or failure stands for the arrival.
+    var unused = task.whenComplete((done, failure) -> claimed.complete(task));
+    return claimed.thenCompose(
+        arrival ->
+            context.environment().completeAfter(arrival.thenApply(done -> true), wait, false));
+  }
+
+  /** See {@link Upstream#originIdleNanos}. */
+  OptionalLong originIdleNanos(CachedCopy copy) {
+    Fetch fetch = running.get(copy.number());
+    return fetch == null ? OptionalLong.empty() : fetch.originIdleNanos();
   }
 
   boolean isFetching(CachedCopy copy) {

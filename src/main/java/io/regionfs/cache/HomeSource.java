@@ -13,7 +13,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** The hosts in the layout of a sealed file. */
-final class HomeSource implements PieceSource.Last {
+final class HomeSource implements PieceSource {
   private final FetchContext context;
   private final Peers peers;
   private final Attributes file;
@@ -44,7 +44,7 @@ final class HomeSource implements PieceSource.Last {
   }
 
   @Override
-  public boolean read(Range range, PieceTarget target, long since) {
+  public void read(Range range, PieceTarget target, long since) {
     int length = range.length();
     byte[] all =
         PieceSource.isAllOfSmall(file, range) && !file.layout().hasSeveralParts()
@@ -61,7 +61,6 @@ final class HomeSource implements PieceSource.Last {
           length,
           buffer -> region().read(range.offset(), length, buffer, ReadSink.into(buffer, length)));
     }
-    return true;
   }
 
   @Override

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -79,16 +80,11 @@ final class KeeperCalls {
    * be answered. The caller learns of a failure when it goes on to the next source.
    */
   CompletableFuture<?> loadSmall(ReadFiles ask) {
-    CompletableFuture<Boolean> loaded =
-        CompletableFuture.completedFuture(ask)
-            .thenComposeAsync(this::beginLoad, context.pool().demanded())
-            .thenApply(done -> true)
-            .exceptionally(KeeperCalls::logged);
-    if (ask.getWithoutBytes() && !ask.getMayWait()) {
-      return CompletableFuture.completedFuture(null);
-    }
     Duration wait = ask.getMayWait() ? RangeWaits.LONGEST_WAIT : BRIEF_WAIT;
-    return context.environment().completeAfter(loaded, wait, false);
+    CompletableFuture<Boolean> loaded =
+        fetches.load(() -> admit(ask), 0, wait).exceptionally(KeeperCalls::logged);
+    boolean onlyAsks = ask.getWithoutBytes() && !ask.getMayWait();
+    return onlyAsks ? CompletableFuture.completedFuture(null) : loaded;
   }
 
   private static boolean logged(Throwable failure) {
@@ -101,20 +97,16 @@ final class KeeperCalls {
     return false;
   }
 
-  private CompletableFuture<Void> beginLoad(ReadFiles ask) {
+  private @Nullable CachedCopy admit(ReadFiles ask) {
     Attributes file = attributes(new InodeId(ask.getInodes(0)));
     if (ask.getWithoutBytes() && ask.getMayWait() && !peers.keeps(file, 0)) {
       context.host().metadata().distrustRecentNodes(); // the caller takes this host for the keeper
     }
-    if (file.size() > 0 && file.isSmall() && peers.keeps(file, 0)) {
-      if (ask.getWithoutBytes()) {
-        return admission.onPagedOpen(file);
-      }
-      CachedCopy own = fetches.admit(PieceClaim.needed(file, 0, 0));
-      if (own != null && own.awaitsAny()) {
-        return fetches.fetchOf(own).fetchHere(0);
-      }
+    if (file.size() == 0 || !file.isSmall() || !peers.keeps(file, 0)) {
+      return null;
     }
-    return CompletableFuture.completedFuture(null);
+    return ask.getWithoutBytes()
+        ? admission.onPagedOpen(file)
+        : fetches.admit(PieceClaim.needed(file, 0, 0));
   }
 }

@@ -1,5 +1,7 @@
 package io.regionfs.cache;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.OriginRegion;
 import io.regionfs.data.Origins;
@@ -7,15 +9,20 @@ import io.regionfs.data.Origins.Range;
 import io.regionfs.data.Region;
 import io.regionfs.data.SmallRead;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
+import io.regionfs.posix.Memory;
 import io.regionfs.proto.CachedAt;
+import io.regionfs.proto.OriginRead;
 import io.regionfs.rpc.Payload;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** The origin of a cache's file. */
-final class OriginSource implements PieceSource.Last {
+/** The origin of a cache's file, and the disks of its keepers. */
+final class OriginSource implements PieceSource {
   private final FetchContext context;
   private final Attributes file;
   private final long ticket;
@@ -52,20 +59,82 @@ final class OriginSource implements PieceSource.Last {
     return new SmallRead(arrived, List.of());
   }
 
+  /**
+   * A keeper normally reads its disk into its memory, where other hosts find the piece as a peer's.
+   * They ask for its disk only if the keeper has given the piece no memory.
+   */
   @Override
-  public boolean read(Range range, PieceTarget target, long since) {
+  public boolean readDisk(Range range, PieceTarget target, long since) {
+    if (tolerant) {
+      return false;
+    }
+    Peers peers = context.peers();
+    boolean byPath = peers.keepers().followPath(file);
+    if (!byPath && context.origins().disk() == null) {
+      return false;
+    }
+    NodeId keeper = peers.keeperOf(file, CachedCopy.pieceAt(range.offset()));
+    if (keeper.equals(peers.self())) {
+      return readOwnDisk(range, target.address(), since);
+    }
+    Duration waited = Duration.ofNanos(context.environment().nanos() - since);
+    boolean read =
+        byPath
+            && !peers.isSilent(keeper)
+            && context
+                .host()
+                .origins()
+                .readDisk(keeper, file.inode(), range, target.address(), waited);
+    context.cached().counts().peerBytes().add(read ? range.length() : 0);
+    return read;
+  }
+
+  /** Empty if the other host has to ask the origin itself. */
+  ByteString readDiskForPeer(OriginRead asked) {
+    Range range = new Range(asked.getOffset(), asked.getLength(), asked.getUntil());
+    long last = range.offset() + range.length() - 1;
+    if (range.length() == 0 || CachedCopy.pieceAt(range.offset()) != CachedCopy.pieceAt(last)) {
+      throw new FsException(Errno.EINVAL, "the range is not within one piece");
+    }
+    if (range.offset() >= CachedCopy.PIECE_BYTES) {
+      missed.set(true); // the read of the first piece has counted the miss
+    }
+    long address = Memory.allocate(range.length());
+    try {
+      return readOwnDisk(range, address, context.environment().nanos())
+          ? UnsafeByteOperations.unsafeWrap(Memory.bytes(address, range.length()))
+          : ByteString.EMPTY;
+    } finally {
+      Memory.free(address);
+    }
+  }
+
+  /** Returns false if this host's disk neither has nor wants the piece. */
+  private boolean readOwnDisk(Range range, long address, long since) {
+    KeeperDisk disk = context.origins().disk();
+    boolean read =
+        disk != null
+            && disk.read(file, range, address, (whole, to) -> readOrigin(whole, to, since), since);
+    if (read) {
+      context.cached().counts().sourceBytes().add(range.length());
+      onLoaded(range);
+    }
+    return read;
+  }
+
+  @Override
+  public void read(Range range, PieceTarget target, long since) {
     if (tolerant) {
       Duration waited = Duration.ofNanos(context.environment().nanos() - since);
       context.host().origins().readTolerantly(file.inode(), range, target.address(), waited);
     } else {
-      read(range, target.address(), since);
+      readOrigin(range, target.address(), since);
       onLoaded(range);
     }
-    return true;
   }
 
   /** Reads this version. */
-  void read(Range range, long address, long since) {
+  private void readOrigin(Range range, long address, long since) {
     long now = context.environment().nanos();
     boolean asked;
     reading.incrementAndGet();
@@ -83,20 +152,11 @@ final class OriginSource implements PieceSource.Last {
   }
 
   /** The range has come from no other host's memory. */
-  void onLoaded(Range range) {
+  private void onLoaded(Range range) {
     CachedCopy own = context.cached().find(file.inode());
     if (own != null) {
       context.cached().onLoadFromOrigin(own, CachedCopy.pieceAt(range.offset()));
     }
-  }
-
-  /** Another source has counted the miss of this open. */
-  void onMissCounted() {
-    missed.set(true);
-  }
-
-  boolean isTolerant() {
-    return tolerant;
   }
 
   boolean isBeingRead() {

@@ -8,6 +8,7 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.FsException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +45,13 @@ final class OwnCopy implements AutoCloseable {
     return true;
   }
 
+  /** As {@link Fetch#need} for the first piece, if there is a copy. */
+  CompletableFuture<Void> needFirst(@Nullable CachedCopy copy) {
+    return copy != null && copy.awaitsAny()
+        ? fetches.fetchOf(copy).need(0)
+        : CompletableFuture.completedFuture(null);
+  }
+
   /** Returns when the copy, if there is one, does not await the piece at this offset. */
   void await(long offset) {
     CachedCopy copy = cached.find(file.inode());
@@ -51,7 +59,7 @@ final class OwnCopy implements AutoCloseable {
       if (copy != null && copy.awaitsAny() && file.isSmall()) {
         fetches.fetchOf(copy).fetchNow(0); // two changes of threads would cost as much as the call
       } else if (copy != null && copy.awaitsAny()) {
-        context.pool().await(file.inode(), fetches.fetchOf(copy).need(offset, 1));
+        context.pool().await(file.inode(), fetches.fetchOf(copy).need(CachedCopy.pieceAt(offset)));
       }
     } catch (FsException e) {
       if (!Fetch.mayBePartlyLost(file, e)) {
@@ -87,9 +95,7 @@ final class OwnCopy implements AutoCloseable {
         return known;
       }
       try (LoosePiece piece = new LoosePiece(context.pool(), file)) {
-        if (!(file.hasOrigin()
-            ? fetchOfCache(piece, upstream)
-            : fetchSealed(piece, upstream, pages))) {
+        if (!fetch(piece, upstream, pages)) {
           return null;
         }
         held.hold(this, piece, length);
@@ -101,10 +107,15 @@ final class OwnCopy implements AutoCloseable {
   }
 
   /**
-   * Leaves no copy, because a data set that is larger than this host would evict it before its next
+   * A file with a home leaves a copy, because a lost file is restored from copies. That of a cache
+   * leaves none, because a data set that is larger than this host would evict it before its next
    * use. The exception is a file whose keeper is silent, or has no room.
    */
-  private boolean fetchOfCache(LoosePiece piece, Upstream upstream) {
+  private boolean fetch(LoosePiece piece, Upstream upstream, boolean pages) {
+    CachedCopy link = file.hasOrigin() ? null : admit();
+    if (link != null) {
+      return fetches.fetchOf(link).fetchThrough(piece, pages);
+    }
     upstream.read(new Range(0, piece.capacity()), piece);
     CachedCopy copy = upstream.hasReadOrigin() ? admit() : null;
     if (copy != null) {
@@ -112,16 +123,6 @@ final class OwnCopy implements AutoCloseable {
       fetches.fetchOf(copy).store(piece);
       var unused = context.peers().join(file, copy.number(), 0, false);
     }
-    return true;
-  }
-
-  /** Leaves a copy, because a lost file is restored from copies. */
-  private boolean fetchSealed(LoosePiece piece, Upstream upstream, boolean pages) {
-    CachedCopy copy = admit();
-    if (copy != null) {
-      return fetches.fetchOf(copy).fetchThrough(piece, pages);
-    }
-    upstream.read(new Range(0, piece.capacity()), piece);
     return true;
   }
 

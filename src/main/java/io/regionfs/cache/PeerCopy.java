@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** The copy of another host, which may lack any piece. Safe for use by many threads. */
-final class PeerCopy implements PieceSource, AutoCloseable {
+final class PeerCopy implements AutoCloseable {
   /** A peer may take this long to get a range itself, beyond the time that an origin takes. */
   private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(20);
 
@@ -73,8 +73,8 @@ final class PeerCopy implements PieceSource, AutoCloseable {
     return failed;
   }
 
-  @Override
-  public boolean read(Range range, PieceTarget target, long since) {
+  /** As {@link PieceSource#read}. Returns false if the peer does not deliver. */
+  boolean read(Range range, PieceTarget target, long since) {
     int length = range.length();
     try {
       boolean small = PieceSource.isAllOfSmall(file, range);

@@ -11,8 +11,8 @@ import io.regionfs.cache.copies.PieceClaim.Reason;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.model.Attributes;
 import io.regionfs.store.files.Pages;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides from the reads which pieces ask for memory. These are guesses; {@link
@@ -87,16 +87,12 @@ final class PieceAdmission {
   /**
    * A program of any host opens a small file whose pages its kernel has, and so may not read it. If
    * the file has just got this keeper, each such open would ask the origin until it is loaded.
-   * Completes when this host has loaded it, or has no reason to.
+   * Returns the copy that is to get it; null if this host has no reason to load it.
    */
-  CompletableFuture<Void> onPagedOpen(Attributes file) {
-    CachedCopy copy =
-        context.peers().keeps(file, 0) && !cached.hasEvicted(file.inode(), 0)
-            ? fetches.admit(new PieceClaim(file, 0, 1, Reason.TOUCHED, 0))
-            : null;
-    return copy != null && copy.awaitsAny()
-        ? fetches.fetchOf(copy).need(0, 1)
-        : CompletableFuture.completedFuture(null);
+  @Nullable CachedCopy onPagedOpen(Attributes file) {
+    return context.peers().keeps(file, 0) && !cached.hasEvicted(file.inode(), 0)
+        ? fetches.admit(new PieceClaim(file, 0, 1, Reason.TOUCHED, 0))
+        : null;
   }
 
   private long now() {

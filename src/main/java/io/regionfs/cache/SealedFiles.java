@@ -63,7 +63,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   /** Reads at most a piece of a cache's file for a program without a mount, or from the disk. */
   public ByteString read(Attributes file, OriginRead range) {
     if (range.getFromDisk()) {
-      return new DiskSource(context, file, new OriginSource(context, file, 0, false)).answer(range);
+      return new OriginSource(context, file, 0, false).readDiskForPeer(range);
     }
     byte[] bytes = new byte[range.getLength()];
     ReadSink sink = (address, length) -> Memory.get(address, bytes, 0, length);

@@ -211,7 +211,7 @@ final class SealedRegion extends ReadOnlyRegion {
   private void checkPaged(long start) {
     OriginFiles origins = context.origins();
     CompletableFuture<Boolean> loaded =
-        admission.onPagedOpen(file).handle((done, failure) -> failure == null);
+        own.needFirst(admission.onPagedOpen(file)).handle((done, failure) -> failure == null);
     if (!origins.isOnDisk(file.inode())
         && !context.peers().haveSmall(file, origins.isPrompt(file))) {
       origins.checkVersionIfReachable(file, start);

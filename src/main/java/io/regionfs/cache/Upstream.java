@@ -23,8 +23,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@linkplain PieceSource sources} of one sealed file, in their order. A peer that has failed
- * is not asked again. Safe for use by many threads.
+ * Gets the bytes of one sealed file that this host's memory lacks: from a peer, else from the
+ * keeper's disk, else from the origin or the home. Peers come first, because a disk's piece costs a
+ * question to the origin. A peer that has failed is not asked again. Safe for use by many threads.
  */
 final class Upstream implements AutoCloseable {
 
@@ -47,11 +48,8 @@ final class Upstream implements AutoCloseable {
   private final Attributes file;
   private final long number;
   private final long ticket;
-  private final PieceSource.Last last;
+  private final PieceSource last;
   private final Lock joining;
-
-  /** In the order in which they are asked. */
-  private final List<PieceSource> nearer;
 
   /** By the keeper of the pieces. */
   private final Map<NodeId, Candidates> candidates = new ConcurrentHashMap<>();
@@ -81,7 +79,7 @@ final class Upstream implements AutoCloseable {
   }
 
   private Upstream(
-      FetchContext context, Attributes file, long number, long ticket, PieceSource.Last last) {
+      FetchContext context, Attributes file, long number, long ticket, PieceSource last) {
     this.environment = context.environment();
     this.joining = environment.newLock();
     this.ticket = ticket;
@@ -90,10 +88,6 @@ final class Upstream implements AutoCloseable {
     this.file = file;
     this.number = number;
     this.last = last;
-    this.nearer =
-        last instanceof OriginSource origin && !origin.isTolerant()
-            ? List.of(this::readAtTracker, this::readPeers, new DiskSource(context, file, origin))
-            : List.of(this::readAtTracker, this::readPeers);
   }
 
   /** Reads a range within one piece. */
@@ -109,15 +103,13 @@ final class Upstream implements AutoCloseable {
   @CanIgnoreReturnValue
   boolean read(Range range, PieceTarget target, boolean atLast) {
     long start = environment.nanos();
-    for (PieceSource source : atLast ? List.<PieceSource>of() : nearer) {
-      if (source.read(range, target, start)) {
-        return false;
-      }
+    if (!atLast && (readPeers(range, target, start) || last.readDisk(range, target, start))) {
+      return false;
     }
     try {
-      boolean read = last.read(range, target, start);
+      last.read(range, target, start);
       context.cached().counts().sourceBytes().add(range.length());
-      return read;
+      return true;
     } catch (FsException e) {
       if (e.errno() == Errno.EIO
           && findLastCopies(range)
@@ -129,7 +121,7 @@ final class Upstream implements AutoCloseable {
   }
 
   /** The call that would ask the tracker for peers can bring all of a small file. */
-  private boolean readAtTracker(Range range, PieceTarget target, long since) {
+  private boolean readAtTracker(Range range, PieceTarget target) {
     return PieceSource.isAllOfSmall(file, range)
         && !candidates.containsKey(CHAIN)
         && target.receive(
@@ -165,6 +157,9 @@ final class Upstream implements AutoCloseable {
   }
 
   private boolean readPeers(Range range, PieceTarget target, long start) {
+    if (readAtTracker(range, target)) {
+      return true;
+    }
     int length = range.length();
     int piece = CachedCopy.pieceAt(range.offset());
     int left =
@@ -283,7 +278,7 @@ final class Upstream implements AutoCloseable {
         && known.bestFirst.stream().allMatch(PeerCopy::hasFailed);
   }
 
-  PieceSource.Last last() {
+  PieceSource last() {
     return last;
   }
 

@@ -10,12 +10,12 @@
  *       it, and fetches the window in the background, as far as its {@link FetchQueue} allows.
  *   <li>That thread asks the {@link Upstream}. So does the reader itself, for just its own bytes,
  *       if the piece has got no memory.
- *   <li>The upstream asks each {@link PieceSource} in turn: the {@link Tracker}, each {@link
- *       PeerCopy} that the tracker names, the keeper's {@link DiskSource}, and at last {@link
- *       HomeSource} or {@link OriginSource}. The tracker itself sends bytes only for a small file,
- *       as the payload of one call.
- *   <li>At a peer, {@link CacheCalls} answers. The tracker of a cache's file is its keeper, which
- *       goes through steps 2 to 5 for the caller ({@link KeeperCalls}). So the origin is read once.
+ *   <li>The upstream asks each {@link PeerCopy} that the {@link Tracker} names, then the keeper's
+ *       disk, and at last {@link HomeSource} or {@link OriginSource}. The tracker itself sends
+ *       bytes only for a small file, as the payload of one call.
+ *   <li>At a peer, {@link CacheCalls} answers from memory, or else by {@link Fetches#load}, which
+ *       goes through steps 2 to 5 for the caller. The tracker of a cache's file is its keeper
+ *       ({@link KeeperCalls}). So the origin is read once.
  *   <li>The source writes into a {@link PieceTarget}: the piece in the copy, the reader's buffer,
  *       or the {@link LoosePiece} of a small file, which {@link HeldPieces} keeps while it is read.
  * </ol>
