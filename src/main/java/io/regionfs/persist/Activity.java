@@ -41,6 +41,11 @@ final class Activity {
       this.isDirectory = isDirectory;
       this.isMarker = !isDirectory && rule.markers().matches(name);
     }
+
+    /** Whether a file that keeps failing passes is a log, a database or a mapped buffer. */
+    boolean looksLikeLog() {
+      return isLog || (isOpen && !wasTruncated && isSteady);
+    }
   }
 
   Activity(QuietRule rule) {

@@ -31,6 +31,8 @@ public record Manifest(Header header, List<Entry> entries) {
    * @param assessment null if 0.6.0 has written it
    * @param hosts that could store files, in the order of {@link HostOrder}
    * @param path under which programs knew the directory; empty if that is not known
+   * @param missing the names that could not be read. The generation has their last stored copies,
+   *     or lacks them
    */
   public record Header(
       long generation,
@@ -41,8 +43,9 @@ public record Manifest(Header header, List<Entry> entries) {
       int keep,
       @Nullable Assessment assessment,
       List<String> hosts,
-      String path) {
-    /** Without a path. */
+      String path,
+      List<String> missing) {
+    /** Without a path, and with all files. */
     public Header(
         long generation,
         String pass,
@@ -52,7 +55,7 @@ public record Manifest(Header header, List<Entry> entries) {
         int keep,
         @Nullable Assessment assessment,
         List<String> hosts) {
-      this(generation, pass, previous, source, time, keep, assessment, hosts, "");
+      this(generation, pass, previous, source, time, keep, assessment, hosts, "", List.of());
     }
 
     /**
@@ -66,7 +69,8 @@ public record Manifest(Header header, List<Entry> entries) {
     }
 
     Header withPass(String other) {
-      return new Header(generation, other, previous, source, time, keep, assessment, hosts, path);
+      return new Header(
+          generation, other, previous, source, time, keep, assessment, hosts, path, missing);
     }
   }
 
@@ -94,6 +98,7 @@ public record Manifest(Header header, List<Entry> entries) {
    * @param log whether the file was seen to be a log or a database, see {@link SaveRules}
    * @param version of the bytes in their mount; empty if they had none
    * @param home the host that stored them; empty if that is not known
+   * @param tear null if the file has had these bytes at one moment
    */
   public record Entry(
       ArchivedFile file,
@@ -102,14 +107,15 @@ public record Manifest(Header header, List<Entry> entries) {
       boolean growing,
       boolean log,
       String version,
-      String home) {
+      String home,
+      @Nullable Tear tear) {
     public Entry(ArchivedFile file, String key, long checksum, boolean growing) {
-      this(file, key, checksum, growing, false, "", "");
+      this(file, key, checksum, growing, false, "", "", null);
     }
 
     /** For a file that grows no more. */
     Entry withKey(String other) {
-      return new Entry(file, other, checksum, false, log, version, home);
+      return new Entry(file, other, checksum, false, log, version, home, tear);
     }
 
     public String name() {
@@ -124,6 +130,13 @@ public record Manifest(Header header, List<Entry> entries) {
       return new Contents(file.size(), file.modified(), checksum);
     }
   }
+
+  /**
+   * Says that a file was read after the generation's moment, while programs were changing it.
+   *
+   * @param lastWhole the last generation with a whole copy; 0 if there is none
+   */
+  public record Tear(long lastWhole) {}
 
   /**
    * Files with the same contents share their bytes in the target. A rename changes none of this.
@@ -145,6 +158,20 @@ public record Manifest(Header header, List<Entry> entries) {
 
   public long bytes() {
     return entries.stream().mapToLong(entry -> entry.file.size()).sum();
+  }
+
+  /** For people. */
+  public List<String> tornPaths() {
+    return torn().stream().map(Entry::name).map(NativeText::shown).toList();
+  }
+
+  List<Entry> torn() {
+    return Lists.only(entries, entry -> entry.tear != null);
+  }
+
+  /** The generations that have the last whole copies of the torn files. */
+  Set<Long> lastWholeCopies() {
+    return Lists.setOf(torn(), entry -> Objects.requireNonNull(entry.tear).lastWhole);
   }
 
   /** The paths of the growing files, for people. */
@@ -177,7 +204,8 @@ public record Manifest(Header header, List<Entry> entries) {
             header.keep,
             state,
             header.hosts,
-            header.path),
+            header.path,
+            header.missing),
         entries);
   }
 

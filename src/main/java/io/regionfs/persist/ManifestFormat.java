@@ -82,6 +82,10 @@ final class ManifestFormat {
     if (entry.log()) {
       json.addProperty("log", true);
     }
+    if (entry.tear() != null) {
+      json.addProperty("torn", true);
+      json.addProperty("lastWhole", entry.tear().lastWhole());
+    }
     putBytes(json, "dataVersion", entry.version().isEmpty() ? null : entry.version());
     putBytes(json, "home", entry.home().isEmpty() ? null : entry.home());
     return json;
@@ -130,6 +134,8 @@ final class ManifestFormat {
     }
     putBytes(json, "hosts", header.hosts().isEmpty() ? null : String.join("\n", header.hosts()));
     putBytes(json, "directory", header.path().isEmpty() ? null : NativeText.of(header.path()));
+    putBytes(
+        json, "missing", header.missing().isEmpty() ? null : String.join("\0", header.missing()));
     return json;
   }
 
@@ -243,7 +249,8 @@ final class ManifestFormat {
         Math.max(1, field(json, "keep").getAsInt()),
         json.has("state") ? assessment(json) : null,
         bytes(json, "hosts").orElse("").lines().toList(),
-        NativeText.shown(bytes(json, "directory").orElse("")));
+        NativeText.shown(bytes(json, "directory").orElse("")),
+        bytes(json, "missing").map(names -> List.of(names.split("\0", -1))).orElse(List.of()));
   }
 
   private static Manifest.Assessment assessment(JsonObject json) {
@@ -294,7 +301,8 @@ final class ManifestFormat {
         json.has("growing"),
         json.has("log"),
         bytes(json, "dataVersion").orElse(""),
-        bytes(json, "home").orElse(""));
+        bytes(json, "home").orElse(""),
+        json.has("torn") ? new Manifest.Tear(number(json, "lastWhole")) : null);
   }
 
   private static List<Segment> segments(JsonObject json) {

@@ -21,12 +21,15 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
 /**
- * The files that a pass does without, because their host is lost, or because they change whenever
- * they are read. Their last stored copies stand in. For one thread at a time.
+ * The files that a snapshot does without, because their host is lost, or because they change
+ * whenever they are read. A changing file is read <em>torn</em> after all others, unless it is a
+ * database, which cannot recover from that. For the rest, the last stored copies stand in. For one
+ * thread at a time.
  */
 final class MissingFiles {
   private final Map<String, Instant> lost = new ConcurrentHashMap<>();
@@ -35,6 +38,9 @@ final class MissingFiles {
 
   /** The files that have lost stores into their mappings. */
   private List<String> incomplete = List.of();
+
+  /** Some of the busy files. */
+  private final Set<String> torn = new TreeSet<>();
 
   /** The names that show no attributes or entries, as a dead host's directories do for a while. */
   Set<String> blocked() {
@@ -96,7 +102,7 @@ final class MissingFiles {
 
   /** What a generation has in place of the missing names, as far as the target has the bytes. */
   List<Manifest.Entry> standIns(Manifest last, List<Manifest.Entry> reusable) {
-    Set<String> absent = names();
+    Set<String> absent = unread();
     Set<String> keys = Lists.setOf(reusable, Manifest.Entry::key);
     return Lists.only(
         last.entries(),
@@ -108,15 +114,32 @@ final class MissingFiles {
                     : entry.file().sameAs() == null));
   }
 
-  /** Returns false if that was known. */
-  boolean addBusy(String name, FileChangedException cause) {
-    return busy.put(name, cause) == null;
+  /** Returns false if the next attempt would treat the file as the last one did. */
+  boolean addBusy(int root, String name, FileChangedException cause) throws IOException {
+    if (busy.put(name, cause) != null) {
+      return cause.name().equals(name) && torn.remove(name); // it shrinks while it is read
+    }
+    if (!Databases.isPart(root, name)) {
+      torn.add(name);
+    }
+    return true;
+  }
+
+  /** A torn file that has been removed or renamed is missed no more. */
+  void forgetRemoved(int root) throws IOException {
+    for (String name : List.copyOf(torn)) {
+      if (!lost.containsKey(name) && FileStatus.of(root, name).isEmpty()) {
+        torn.remove(name);
+        busy.remove(name);
+      }
+    }
   }
 
   /** Each pass tries the busy files again. Returns their names. */
   Set<String> takeBusy() {
     Set<String> names = new HashSet<>(busy.keySet());
     busy.clear();
+    torn.clear();
     return names;
   }
 
@@ -127,9 +150,36 @@ final class MissingFiles {
     return all;
   }
 
-  /** With their journals. */
+  /** The files to be read after the snapshot. */
+  List<String> torn() {
+    return Lists.only(
+        torn,
+        name -> !lost.containsKey(name) && FileNames.upwards(name).noneMatch(blocked::contains));
+  }
+
+  /** The names whose present bytes a generation lacks. */
+  List<String> missing() {
+    Set<String> names = new TreeSet<>(since().keySet());
+    names.addAll(blocked);
+    torn().forEach(names::remove);
+    return List.copyOf(names);
+  }
+
+  /** Those of them that no lost host excuses. */
+  List<String> missingThoughReadable() {
+    return Lists.only(
+        missing(),
+        name -> busy.containsKey(name) && !torn.contains(name) && !lost.containsKey(name));
+  }
+
+  /** What a snapshot leaves out. */
   Set<String> names() {
-    return Stream.concat(since().keySet().stream(), blocked.stream())
+    return Stream.concat(unread().stream(), torn.stream()).collect(toSet());
+  }
+
+  /** With their journals. */
+  private Set<String> unread() {
+    return missing().stream()
         .map(name -> DatabaseJournals.databaseOf(name).orElse(name))
         .flatMap(
             name ->
@@ -147,7 +197,11 @@ final class MissingFiles {
 
   void warn(Manifest written, Progress progress) {
     Set<String> stored = Lists.setOf(written.entries(), Manifest.Entry::name);
-    for (String name : Stream.concat(since().keySet().stream(), blocked.stream()).toList()) {
+    for (String name : torn()) {
+      progress.warning(
+          name, "it changes whenever it is read, so it is stored torn, after the other files");
+    }
+    for (String name : missing()) {
       String why =
           busy.containsKey(name)
               ? "it changes whenever it is read"

@@ -8,10 +8,13 @@ import io.regionfs.archive.Progress;
 import io.regionfs.archive.snapshot.Digest;
 import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.archive.snapshot.HeldFile;
+import io.regionfs.archive.snapshot.SampledFile;
+import io.regionfs.archive.snapshot.TornFile;
 import io.regionfs.archive.snapshot.TreeSnapshot;
 import io.regionfs.archive.snapshot.VersionedFile;
 import io.regionfs.archive.snapshot.Workers;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -56,7 +59,13 @@ final class Pass {
     }
 
     boolean repeats(Manifest.Entry other) {
-      return other.key().equals(key) && ManifestFormat.areAlike(other.file(), member.file());
+      return other.key().equals(key)
+          && ManifestFormat.areAlike(other.file(), member.file())
+          && Objects.equals(other.tear(), entry().tear());
+    }
+
+    boolean isTorn() {
+      return member.contents() instanceof TornFile;
     }
 
     Manifest.Entry entry() {
@@ -67,14 +76,17 @@ final class Pass {
         return new Manifest.Entry(member.file(), "", 0, false);
       }
       Digest digest = file().digest().orElse(new Digest(0, List.of()));
+      Instant modified = file().status().stat().modified();
+      var contents = new Manifest.Contents(file().size(), modified, digest.checksum());
       return new Manifest.Entry(
-          member.file().withSegments(digest.segments()),
+          member.file().withContents(file().size(), digest.segments(), modified),
           key,
           digest.checksum(),
           file().isGrowing(),
           draft.logs.contains(member.file().name()),
           file().status().version(),
-          file().home());
+          file().home(),
+          isTorn() ? draft.tears.ofChanging(file().name()) : draft.tears.ofResting(contents));
     }
   }
 
@@ -88,7 +100,8 @@ final class Pass {
       Manifest.Header header,
       TreeSnapshot snapshot,
       Set<String> logs,
-      List<Manifest.Entry> standIns) {}
+      List<Manifest.Entry> standIns,
+      Tears tears) {}
 
   /** Files with the bytes of the stored entries are not sent. */
   Pass(Draft draft, List<Manifest.Entry> stored, Target target, Workers workers)
@@ -149,7 +162,11 @@ final class Pass {
             .map(entry -> lookOf(entry.file()))
             .collect(Collectors.toSet());
     workers.forEach(
-        files(item -> item.file().digest().isEmpty() && looks.contains(lookOf(item.member.file()))),
+        files(
+            item ->
+                item.file().digest().isEmpty()
+                    && !item.isTorn()
+                    && looks.contains(lookOf(item.member.file()))),
         item -> item.file().reader().finish());
   }
 
@@ -174,7 +191,7 @@ final class Pass {
 
   /**
    * Stores all files, and closes each as soon as it can. Those that programs may still change come
-   * first.
+   * first, except for torn ones: those must not delay the checkpoint.
    *
    * @return false if a copier has not sent its files. It may still write their keys, so they need
    *     another pass
@@ -187,7 +204,7 @@ final class Pass {
         .forEach(HeldFile::close);
     writePlan();
     workers.forEach(
-        files(item -> !(item.file() instanceof VersionedFile)),
+        files(item -> item.file() instanceof SampledFile),
         item -> {
           if (item.key.isEmpty()) {
             send(item, sent);
@@ -196,9 +213,10 @@ final class Pass {
           }
         });
     sendVersioned(copiers, sent);
-    if (!files(item -> item.key.isEmpty()).isEmpty()) {
+    if (!unsentVersioned().isEmpty()) {
       return false;
     }
+    workers.forEach(files(Item::isTorn), item -> sendTorn(item, sent));
     if (target.hasLinks()) {
       workers.forEach(
           reused, item -> item.key = target.link(item.key, item.ownKey) ? item.ownKey : item.key);
@@ -206,8 +224,17 @@ final class Pass {
     return true;
   }
 
+  private List<Item> unsentVersioned() {
+    return files(item -> item.key.isEmpty() && item.file() instanceof VersionedFile);
+  }
+
+  private void sendTorn(Item item, Progress sent) throws IOException {
+    ((TornFile) item.file()).catchUp();
+    send(item, sent);
+  }
+
   private void sendVersioned(Copiers copiers, Progress sent) throws IOException {
-    List<Item> missing = files(item -> item.key.isEmpty());
+    List<Item> missing = unsentVersioned();
     Map<String, List<Item>> unordered =
         missing.stream().collect(Collectors.groupingBy(item -> item.file().home()));
     unordered

@@ -51,6 +51,7 @@ public final class Persister implements AutoCloseable {
   private final GenerationWriter writer;
   private final Assessor assessor;
   private final MissingFiles missing = new MissingFiles();
+  private final Tears tears = new Tears();
 
   /** Of the latest attempt of this call. */
   private volatile @Nullable HoldPolicy running;
@@ -87,6 +88,8 @@ public final class Persister implements AutoCloseable {
   /**
    * @param manifest has the present state
    * @param isNew false if the target had it already
+   * @param unread the files that changed too much to be read. The manifest has their last stored
+   *     copies, or lacks them
    * @param pruningFailure the generation is safe all the same
    */
   public record Outcome(
@@ -94,6 +97,7 @@ public final class Persister implements AutoCloseable {
       boolean isNew,
       Stability stability,
       List<Progress.Warning> warnings,
+      List<String> unread,
       Optional<IOException> pruningFailure) {}
 
   /** What a look between passes suggests. */
@@ -131,6 +135,7 @@ public final class Persister implements AutoCloseable {
     filesystem = FilesAt.stat(NativeText.of(directory.toRealPath())).filesystem();
     own = restore.newest();
     assessor.onLoaded(restore);
+    tears.onLoaded(restore.manifest());
   }
 
   /** For any thread. */
@@ -193,8 +198,8 @@ public final class Persister implements AutoCloseable {
   }
 
   /**
-   * Watches the directory for a second, and then does without the file that has failed a pass, if
-   * it is a log.
+   * Watches the directory for a second, and then takes the snapshot without the file that has
+   * failed a pass, if it is a log.
    *
    * @param isLastResort also if it is none, and without all large logs that have changed
    * @return whether another attempt would differ
@@ -207,13 +212,14 @@ public final class Persister implements AutoCloseable {
       unused = look();
     }
     boolean differs = false;
-    for (Activity.Seen file : assessor.activity.seen.values()) {
-      boolean hasFailed = !file.isDirectory && file.name.equals(failure.name());
-      boolean isDatabase = file.isLog || (file.isOpen && !file.wasTruncated && file.isSteady);
-      boolean isSuspect = file.isLog && file.isLarge && file.active.isAfter(start);
-      if (isLastResort ? hasFailed || isSuspect : hasFailed && isDatabase) {
-        differs |= missing.addBusy(file.name, failure);
-        file.isLog |= isDatabase;
+    try (Lineage lineage = new Lineage(directory)) {
+      for (Activity.Seen file : assessor.activity.seen.values()) {
+        boolean hasFailed = !file.isDirectory && file.name.equals(failure.name());
+        boolean isSuspect = file.isLog && file.isLarge && file.active.isAfter(start);
+        if (isLastResort ? hasFailed || isSuspect : hasFailed && file.looksLikeLog()) {
+          differs |= missing.addBusy(lineage.directory(), file.name, failure);
+          file.isLog = file.looksLikeLog();
+        }
       }
     }
     return differs;
@@ -286,6 +292,7 @@ public final class Persister implements AutoCloseable {
     }
     if (base.isPresent()
         && !base.get().files().isEmpty()
+        && missing.missingThoughReadable().isEmpty()
         && snapshot.members().stream().noneMatch(member -> member.file().isFile())) {
       throw new RefusedException(RefusedException.EMPTY);
     }
@@ -313,12 +320,15 @@ public final class Persister implements AutoCloseable {
     if (trusted.isPresent()) {
       assessor.continueFrom(trusted.get(), history);
     }
+    tears.continueFrom(trusted.orElse(Manifest.NONE));
+    trusted.filter(last -> !last.header().source().equals(source)).ifPresent(tears::onLoaded);
     if (expectsLosses || missing.hasLost()) {
       missing.probe(root, options.excluded, digests.keySet(), workers);
     }
     LostStores.writeBackAll(root);
     boolean unused = missing.findIncomplete(root, options.excluded);
     missing.requireIncompleteLeftBehind(root, trusted.orElse(Manifest.NONE));
+    missing.forgetRemoved(root);
     Set<String> absent = missing.names();
     Set<String> changing = Optional.ofNullable(running).map(HoldPolicy::changing).orElse(Set.of());
     HoldPolicy policy = new HoldPolicy(digests, assessor.activity.logs(), changing);
@@ -331,10 +341,11 @@ public final class Persister implements AutoCloseable {
         missing.requireNoneIncomplete(); // the snapshot has it
       }
       Manifest.Header header = header(base, source, root, snapshot);
+      snapshot.addTorn(missing.torn());
       requireWhole(snapshot, trusted);
       Stability state = Objects.requireNonNull(header.assessment()).stability();
       var standIns = missing.standIns(trusted.orElse(Manifest.NONE), reusable);
-      var draft = new Pass.Draft(header, snapshot, assessor.activity.logs(), standIns);
+      var draft = new Pass.Draft(header, snapshot, assessor.activity.logs(), standIns, tears);
       try {
         Pass pass = new Pass(draft, reusable, target, workers);
         if (trusted.isEmpty() || !pass.repeats(trusted.get()) || header.settles(trusted.get())) {
@@ -376,7 +387,8 @@ public final class Persister implements AutoCloseable {
         keep(previous),
         verdict.assessment(),
         HostOrder.of(Stream.concat(hosts, snapshot.files().stream().map(HeldFile::home))),
-        RecordedPath.of(directory, root, previous));
+        RecordedPath.of(directory, root, previous),
+        missing.missing());
   }
 
   private Manifest write(Pass pass, Progress sent) throws IOException {
@@ -390,12 +402,13 @@ public final class Persister implements AutoCloseable {
 
   private Outcome prune(
       Manifest newest, boolean isNew, Stability stability, List<Progress.Warning> warnings) {
+    List<String> unread = missing.missingThoughReadable();
     try {
       assessor.continueFrom(newest, new History(target));
       pruner.prune(newest, keep(Optional.of(newest)));
-      return new Outcome(newest, isNew, stability, warnings, Optional.empty());
+      return new Outcome(newest, isNew, stability, warnings, unread, Optional.empty());
     } catch (IOException e) {
-      return new Outcome(newest, isNew, stability, warnings, Optional.of(e));
+      return new Outcome(newest, isNew, stability, warnings, unread, Optional.of(e));
     }
   }
 

@@ -26,8 +26,9 @@ record Pruner(Target target, Workers workers) {
   private static final Pattern PLANNED = Pattern.compile("(?m)^(\\d{1,18}) (.+)$");
 
   /**
-   * Keeps this generation, all later ones, {@code keep - 1} earlier ones, its {@link Saves}, and
-   * the newest whole one, to which the target's link then leads.
+   * Keeps this generation, all later ones, {@code keep - 1} earlier ones, its {@link Saves}, the
+   * newest whole one, to which the target's link then leads, and the last whole copies of their
+   * torn files.
    */
   void prune(Manifest newest, int keep) throws IOException {
     List<Manifest> kept = new ArrayList<>(List.of(newest));
@@ -55,6 +56,12 @@ record Pruner(Target target, Workers workers) {
       } else {
         unneeded.add(older);
       }
+    }
+    Set<Long> wholeCopies = new HashSet<>();
+    kept.forEach(one -> wholeCopies.addAll(one.lastWholeCopies()));
+    for (Generation older : Lists.only(unneeded, one -> wholeCopies.contains(one.number()))) {
+      unneeded.remove(older);
+      older.manifest().ifPresent(kept::add);
     }
     // A single pass right after a save is not known to be at rest, but may be all that there is.
     Optional<Manifest> only =

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -150,6 +151,29 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
     return whole.assessment().filter(any -> !isWhole).map(Manifest.Assessment::reason).orElse("");
   }
 
+  /** Names the files that are not as they were at the generation's moment. */
+  private void warnOfFlaws(Progress progress) throws IOException {
+    Set<Long> present = manifest.torn().isEmpty() ? Set.of() : Generation.numbers(target);
+    for (Manifest.Entry entry : manifest.torn()) {
+      long lastWhole = Objects.requireNonNull(entry.tear()).lastWhole();
+      String copy =
+          present.contains(lastWhole)
+              ? "generation " + lastWhole + " has the last"
+              : "the target has no";
+      progress.warning(
+          entry.name(),
+          "it is torn: it was read after the other files, while the job was changing it; %s whole copy of %s"
+              .formatted(copy, NativeText.shown(entry.name())));
+    }
+    Set<String> names = Lists.setOf(manifest.entries(), Manifest.Entry::name);
+    for (String name : manifest.header().missing()) {
+      progress.warning(
+          name,
+          "it could not be read when the generation was written, so "
+              + (names.contains(name) ? "this is an older copy" : "it is missing"));
+    }
+  }
+
   /** The names of the generation's files that a directory has already. */
   public List<String> presentIn(Path directory) throws IOException {
     if (!Files.exists(directory)) {
@@ -171,6 +195,7 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
     if (!Files.isDirectory(directory)) {
       Files.createDirectories(directory);
     }
+    warnOfFlaws(progress);
     // An interrupt of this thread ends the reads of all.
     StoredBytes stored = new StoredBytes(target, Thread.currentThread()::isInterrupted);
     try (Lineage lineage = new Lineage(directory);

@@ -28,6 +28,9 @@ final class ModelDirectory {
 
     /** The save whose finished file this is; 0 for all others. Stored as its checksum. */
     long save;
+
+    /** Whether programs store into it all the time, which changes no time. */
+    boolean isMapped;
   }
 
   Node get(String name) {
@@ -69,6 +72,14 @@ final class ModelDirectory {
     return node;
   }
 
+  /** The contents of a mapped file are the number of its rows. */
+  void storeRow(String name, long size) {
+    Node node = nodes.containsKey(name) ? get(name) : write(name, size, true);
+    node.isOpen = true;
+    node.isMapped = true;
+    node.save++;
+  }
+
   void append(String name, long bytes, boolean staysOpen) {
     write(name, make(name, FileStat.FILE).size + bytes, staysOpen);
   }
@@ -108,7 +119,7 @@ final class ModelDirectory {
     return all;
   }
 
-  Manifest.Entry entry(String name, String pass, boolean isLog) {
+  Manifest.Entry entry(String name, String pass, boolean isLog, Tears tears) {
     Node node = get(name);
     var file =
         new ArchivedFile(
@@ -127,8 +138,10 @@ final class ModelDirectory {
             node.modified,
             Map.of(),
             null);
+    var contents = new Manifest.Contents(node.size, node.modified, node.save);
+    var tear = node.isMapped ? tears.ofChanging(name) : tears.ofResting(contents);
     return new Manifest.Entry(
-        file, Keys.file(pass, name, 0), node.save, false, isLog, node.isOpen ? "" : "v", "");
+        file, Keys.file(pass, name, 0), node.save, false, isLog, node.isOpen ? "" : "v", "", tear);
   }
 
   void load(List<Manifest.Entry> entries) {

@@ -6,6 +6,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -55,6 +56,12 @@ final class ModelJob {
   final boolean hasSlowRank;
   final boolean hasLogs;
   final boolean changesFormat;
+
+  /** A mapped replay buffer, whose rows each checkpoint counts; empty if the job has none. */
+  final String buffer;
+
+  private final int bufferHost;
+  private final Map<Integer, Long> rowsBySave = new HashMap<>();
   private final Layout layout;
   private final boolean rotates;
   private final ModelDirectory directory;
@@ -82,6 +89,8 @@ final class ModelJob {
     hasLateFile = random.nextInt(3) == 0;
     hasSlowRank = random.nextInt(3) == 0;
     changesFormat = random.nextInt(4) == 0;
+    buffer = random.nextBoolean() ? top + "buffer" : "";
+    bufferHost = random.nextInt(2);
   }
 
   Optional<Save> lastWholeIn(Map<String, Content> found) {
@@ -92,6 +101,15 @@ final class ModelJob {
 
   int stepIn(Map<String, Content> found) {
     return lastWholeIn(found).map(Save::step).orElse(0);
+  }
+
+  /** How many rows of the buffer the last whole checkpoint counts. */
+  long rowsCountedIn(Map<String, Content> found) {
+    return lastWholeIn(found).map(save -> rowsBySave.get(save.number)).orElse(0L);
+  }
+
+  long rowsIn(Map<String, Content> found) {
+    return found.getOrDefault(buffer, new Content(0, 0)).save();
   }
 
   /** Whether a program that trusts the highest checkpoint would fail. */
@@ -131,6 +149,10 @@ final class ModelJob {
     int before = calmActions;
     actions.remove().run();
     calmActions = calmActions > before ? calmActions : 0;
+    if (!buffer.isEmpty()) {
+      directory.storeRow(buffer, 64 << 20);
+      directory.get(buffer).host = bufferHost;
+    }
     if (hasLogs) {
       directory.append(top + "log", 30_000, false);
       directory.write(top + "summary.json", 5000 + random.nextInt(100), false);
@@ -151,6 +173,7 @@ final class ModelJob {
   private void plan(int of) {
     Save save = new Save(saves.size() + 1, of, new ArrayList<>());
     saves.add(save);
+    rowsBySave.put(save.number, rowsIn(directory.contents()));
     actions.add(() -> isSaving = true);
     List<Runnable> ends = new ArrayList<>();
     for (int rank = 0; rank < ranks; rank++) {

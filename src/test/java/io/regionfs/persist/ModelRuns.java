@@ -1,7 +1,6 @@
 package io.regionfs.persist;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileNames;
 import io.regionfs.archive.snapshot.Workers;
@@ -13,6 +12,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -29,7 +29,9 @@ final class ModelRuns {
   private final Set<String> blocked = new HashSet<>();
   private final QuietRule rule;
   private final Workers workers;
+  private final Set<String> busy = new HashSet<>();
   private Assessor assessor;
+  private Tears tears = new Tears();
   private @Nullable Manifest newest;
   private boolean awaitsQuiet;
   private Instant lastPass = directory.now;
@@ -55,6 +57,9 @@ final class ModelRuns {
     newest = chosen.newest().manifest().orElseThrow();
     assessor = new Assessor(rule);
     assessor.onLoaded(chosen);
+    busy.clear();
+    tears = new Tears();
+    tears.onLoaded(chosen.manifest());
     awaitsQuiet = false;
     lastPass = directory.now;
     return chosen;
@@ -71,7 +76,9 @@ final class ModelRuns {
     long number = newest == null ? 1 : newest.generation() + 1;
     assessor.activity.blocked = blocked;
     var names = Lists.only(directory.statuses(), one -> !isBlocked(one.name()));
-    return assessor.look(names, lost, directory.now, number);
+    Map<String, Instant> missing = new HashMap<>(lost);
+    busy.forEach(name -> missing.putIfAbsent(name, Instant.MAX));
+    return assessor.look(names, missing, directory.now, number);
   }
 
   /** Looks, and begins a pass when {@code Schedule} would. */
@@ -86,9 +93,10 @@ final class ModelRuns {
 
   /** A file whose version the target has is not missed. */
   void lose(String name) {
-    if (stored(name)
-        .filter(entry -> entry.file().modified().equals(directory.get(name).modified))
-        .isEmpty()) {
+    if (directory.get(name).isMapped
+        || stored(name)
+            .filter(entry -> entry.file().modified().equals(directory.get(name).modified))
+            .isEmpty()) {
       lost.put(name, directory.now);
     }
   }
@@ -112,6 +120,7 @@ final class ModelRuns {
   void end(JobState state) {
     directory.pass(100);
     directory.nodes.forEach((name, node) -> node.isOpen &= lost.containsKey(name));
+    directory.nodes.values().forEach(node -> node.isMapped = false);
     assessor.onJobEnded(state, directory.now);
   }
 
@@ -121,12 +130,14 @@ final class ModelRuns {
     directory.pass(1);
     lastPass = directory.now;
     awaitsQuiet = false;
+    setMappedFilesAside();
     Assessor.Verdict verdict = verdict();
     if (verdict.lacking().isPresent()) {
       return Optional.empty();
     }
     long number = newest == null ? 1 : newest.generation() + 1;
     String pass = Keys.newPass(number);
+    tears.continueFrom(Objects.requireNonNullElse(newest, Manifest.NONE));
     Set<String> logs = assessor.activity.logs();
     List<Manifest.Entry> entries =
         directory.nodes.keySet().stream()
@@ -134,10 +145,21 @@ final class ModelRuns {
                 name ->
                     lost.containsKey(name) || isBlocked(name)
                         ? stored(name).stream()
-                        : Stream.of(directory.entry(name, pass, logs.contains(name))))
+                        : Stream.of(directory.entry(name, pass, logs.contains(name), tears)))
             .toList();
     Manifest.Assessment state = verdict.assessment();
-    var header = new Manifest.Header(number, pass, "", "", directory.now, 1, state, List.of());
+    var header =
+        new Manifest.Header(
+            number,
+            pass,
+            "",
+            "",
+            directory.now,
+            1,
+            state,
+            List.of(),
+            "",
+            List.copyOf(lost.keySet()));
     if (newest != null
         && files(entries).equals(files(newest.entries()))
         && !header.settles(newest)) {
@@ -152,8 +174,22 @@ final class ModelRuns {
     return Optional.of(newest);
   }
 
-  private static List<ArchivedFile> files(List<Manifest.Entry> entries) {
-    return entries.stream().map(Manifest.Entry::file).toList();
+  /** As {@link Persister} does when they have failed its attempts. */
+  private void setMappedFilesAside() {
+    busy.clear();
+    busy.addAll(Lists.only(directory.nodes.keySet(), name -> directory.get(name).isMapped));
+    for (String name : busy) {
+      var unused = verdict();
+      Activity.Seen file = Objects.requireNonNull(assessor.activity.seen.get(name));
+      file.isLog = file.looksLikeLog();
+    }
+  }
+
+  /** What tells two generations apart. */
+  private static List<List<?>> files(List<Manifest.Entry> entries) {
+    return entries.stream()
+        .<List<?>>map(one -> List.of(one.file(), one.checksum(), one.tear() == null))
+        .toList();
   }
 
   List<Manifest> generations() throws IOException {

@@ -204,11 +204,14 @@ class PersisterTest extends PersistFixture {
     write("step-1/shard", 2 << 20);
     Map<String, Long> expected = contents(tree);
     write("metrics.db" + journal, 10);
-    persist(tree, new SteppedTarget(target, any -> storeWithoutTrace("metrics.db")), keeping(1));
+    Persister.Outcome outcome =
+        persist(
+            tree, new SteppedTarget(target, any -> storeWithoutTrace("metrics.db")), keeping(1));
     assertThat(sent.warnings())
         .singleElement()
         .asString()
         .contains("metrics.db", "stored copy is kept");
+    assertThat(outcome.unread()).containsExactly("metrics.db");
     assertThat(contents(load())).isEqualTo(expected);
   }
 

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.function.Predicate;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -73,6 +74,8 @@ class PlainDirectoryComparisonTest {
 
     final List<Boolean> advanced = new ArrayList<>(List.of(false));
     boolean wasAtRest = true;
+    boolean wasBufferWhole;
+    boolean hasLostRows;
     long skipped;
 
     Trial(Layout layout, long seed, Workers workers) throws IOException {
@@ -84,14 +87,15 @@ class PlainDirectoryComparisonTest {
       plainJob = new ModelJob(layout, kind, plain);
       interval = Duration.ofSeconds(2 << random.nextInt(6));
       story.append(
-          "seed %d, every %s, late file %b, slow rank %b, logs %b, new format %b"
+          "seed %d, every %s, late file %b, slow rank %b, logs %b, new format %b, buffer %s"
               .formatted(
                   seed,
                   interval,
                   job.hasLateFile,
                   job.hasSlowRank,
                   job.hasLogs,
-                  job.changesFormat));
+                  job.changesFormat,
+                  job.buffer));
       plain.mkdir("");
       runs.pass();
     }
@@ -117,7 +121,7 @@ class PlainDirectoryComparisonTest {
       List<Manifest> kept = runs.generations();
       kept.forEach(
           one -> story.append("\n  %d: %s".formatted(one.generation(), one.header().assessment())));
-      assertThat(kept).as("%s", story).hasSizeLessThanOrEqualTo(7);
+      requireLastWholeCopies(kept);
       assertThat(skipped == 0 || kept.stream().anyMatch(one -> one.generation() == skipped))
           .as("what was skipped stays: %s", story)
           .isTrue();
@@ -126,6 +130,7 @@ class PlainDirectoryComparisonTest {
       Map<String, Content> found = runs.directory.contents();
       story.append("\nloads %d: %s".formatted(chosen.manifest().generation(), found.keySet()));
       requireFormerState(chosen, lost);
+      requireCountedRows(chosen.manifest(), found);
       if (end.compareTo(End.KILLED) < 0) {
         assertThat(hasPassed).as("%s", story).isTrue();
         assertThat(contentsOf(chosen.whole())).as("what was left: %s", story).isEqualTo(left);
@@ -197,6 +202,33 @@ class PlainDirectoryComparisonTest {
                 name ->
                     FileNames.isIn(name, directory)
                         && !name.endsWith(layout.marker.replaceFirst(".*/", "/")));
+      }
+    }
+
+    /**
+     * A torn buffer costs at most two more generations: that of the newest, and of a skipped one.
+     */
+    void requireLastWholeCopies(List<Manifest> kept) {
+      assertThat(kept).as("%s", story).hasSizeLessThanOrEqualTo(job.buffer.isEmpty() ? 7 : 9);
+      Manifest newest = kept.get(kept.size() - 1);
+      Predicate<Manifest> hasWholeBuffer =
+          one ->
+              one.files().stream().anyMatch(f -> f.name().equals(job.buffer) && f.tear() == null);
+      wasBufferWhole = hasWholeBuffer.test(newest) || (wasBufferWhole && !newest.torn().isEmpty());
+      if (wasBufferWhole) {
+        assertThat(kept)
+            .as("the buffer's last whole copy stays: %s", story)
+            .anyMatch(hasWholeBuffer);
+      }
+    }
+
+    /** Only the loss of its host takes rows, and the load then names the buffer. */
+    void requireCountedRows(Manifest loaded, Map<String, Content> found) {
+      hasLostRows |= loaded.header().missing().contains(job.buffer);
+      if (!hasLostRows) {
+        assertThat(job.rowsIn(found))
+            .as("the rows that the checkpoint counts: %s", story)
+            .isGreaterThanOrEqualTo(job.rowsCountedIn(found));
       }
     }
 

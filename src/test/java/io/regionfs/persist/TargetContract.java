@@ -12,6 +12,8 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -105,6 +107,47 @@ abstract class TargetContract extends PersistFixture {
         .contains("is missing");
     persist();
     assertRestorable();
+  }
+
+  @Test
+  void aFileThatNeverStopsChangingIsStoredTornAndLastAndKeepsItsWholeCopy() throws IOException {
+    MappedRows buffer = new MappedRows(tree.resolve("buffer"));
+    persist(tree, target, keeping(1));
+    List<String> written = new ArrayList<>();
+    Target busy =
+        new SteppedTarget(
+            target,
+            moment -> {
+              buffer.add();
+              if (moment.startsWith("after write")) {
+                written.add(moment);
+              }
+            });
+    for (int step = 1; step <= 2; step++) {
+      write("step-" + step, 2 << 20);
+      long counted = buffer.add();
+      Persister.Outcome outcome = persist(tree, busy, keeping(1));
+      assertThat(outcome.unread()).isEmpty();
+      assertThat(outcome.manifest().tornPaths()).containsExactly("buffer");
+      assertThat(written).last().asString().endsWith("/buffer");
+      assertThat(MappedRows.countIn(load().resolve("buffer"))).isGreaterThanOrEqualTo(counted);
+    }
+    assertThat(Generation.numbers(target)).containsExactly(1L, 3L);
+    assertThat(MappedRows.countIn(load(1).resolve("buffer"))).isZero();
+
+    tree = top.resolve("next job");
+    assertThat(load(3, tree).warnings())
+        .singleElement()
+        .asString()
+        .contains("buffer", "torn", "generation 1 has the last whole copy");
+    write("log", 10);
+    assertThat(persist(tree, target, keeping(1)).manifest().tornPaths()).containsExactly("buffer");
+    assertThat(Generation.numbers(target)).containsExactly(1L, 4L);
+
+    Files.writeString(tree.resolve("buffer"), "more", StandardOpenOption.APPEND);
+    assertThat(persist(tree, target, keeping(1)).manifest().tornPaths()).isEmpty();
+    assertThat(Generation.numbers(target)).containsExactly(5L);
+    assertNoGarbage();
   }
 
   @Test

@@ -18,7 +18,8 @@ import java.util.Optional;
  * bytes. So a subclass proves that the bytes which were read are those of the snapshot. For one
  * thread at a time, except for the methods that lock the descriptor.
  */
-public abstract sealed class HeldFile implements AutoCloseable permits SampledFile, VersionedFile {
+public abstract sealed class HeldFile implements AutoCloseable
+    permits SampledFile, TornFile, VersionedFile {
   private static final ThreadLocal<ByteBuffer> BUFFER =
       ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(1 << 20));
 

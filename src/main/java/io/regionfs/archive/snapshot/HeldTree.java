@@ -7,6 +7,7 @@ import io.regionfs.archive.FileNames;
 import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.NameFinder;
 import io.regionfs.archive.Progress;
+import io.regionfs.archive.SavedFile;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -150,6 +152,26 @@ final class HeldTree implements AutoCloseable {
     } finally {
       names.forEach(name -> replace(name, opened.get(name)));
     }
+  }
+
+  /** Holds a regular file that the sweeps have not looked at. No sweep may follow. */
+  TornFile openTorn(String name) throws IOException {
+    try {
+      TornFile file = new TornFile(root, SavedFile.open(root, name));
+      replace(name, file);
+      if (files.containsKey(name) && file.stat().isFile()) {
+        file.setHome(MountAttributes.home(root, name));
+        return file;
+      }
+    } catch (SystemCallException e) {
+      requireRace(name, e);
+    }
+    throw new FileChangedException(name, "was removed before it was saved");
+  }
+
+  /** Empty if the name leads to no regular file. */
+  Optional<FileStatus> statusNow(String name) throws IOException {
+    return FileStatus.of(root, name);
   }
 
   private Map<String, HeldFile> below(String name) {

@@ -16,13 +16,14 @@ import org.jspecify.annotations.Nullable;
  * one is read twice: for its checksum, and by a {@link HeldFile.Reader} that compares. Programs may
  * append to it meanwhile.
  */
-final class SampledFile extends HeldFile {
+public final class SampledFile extends HeldFile {
   static final int SAMPLE_BYTES = 4096;
 
   private final HoldPolicy policy;
   private final Reader first = reader();
   private final int headBytes;
   private final boolean wasWritten;
+  private final boolean mayBeTorn;
   private final AtomicInteger reservedBytes = new AtomicInteger();
   private String version;
   private Sample sample;
@@ -49,6 +50,12 @@ final class SampledFile extends HeldFile {
     reservedBytes.set(policy.reserveHeap(name(), file.described().size()));
     this.headBytes = Math.max(SAMPLE_BYTES, reservedBytes.get());
     this.sample = sample(file.stat());
+    this.mayBeTorn = headBytes > SAMPLE_BYTES && !sample(file.stat()).equals(sample);
+  }
+
+  /** Whether the file has changed while it was read to the heap. */
+  boolean mayBeTorn() {
+    return mayBeTorn;
   }
 
   private Sample sample(FileStat stat) throws IOException {

@@ -14,15 +14,18 @@ import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +61,13 @@ public final class TreeSnapshot implements AutoCloseable {
    * @param contents of a regular file, at the first of its names
    */
   public record Member(ArchivedFile file, @Nullable HeldFile contents) {}
+
+  /** Tells a file under any name, also from a later one that has got its inode number. */
+  private record Original(FileIdentity identity, Instant modified) {
+    Original(FileStat stat) {
+      this(FileIdentity.of(stat), stat.modified());
+    }
+  }
 
   private TreeSnapshot(int root, Exclusions excluded, HoldPolicy policy, Workers workers) {
     this.tree = new HeldTree(root, excluded, policy, workers, progress);
@@ -117,6 +127,7 @@ public final class TreeSnapshot implements AutoCloseable {
   }
 
   private void findMoment() throws IOException {
+    Set<Original> atStart = originals();
     restless.onHeld(tree.files().keySet());
     long deadline = System.nanoTime() + EXACT_PATIENCE.toNanos();
     try {
@@ -125,7 +136,7 @@ public final class TreeSnapshot implements AutoCloseable {
         momentNanos = System.nanoTime();
       } while (!sweep(idleNames(), deadline).names().isEmpty());
     } catch (FileChangedException e) {
-      findLooseMoment();
+      findLooseMoment(atStart);
     }
   }
 
@@ -137,7 +148,7 @@ public final class TreeSnapshot implements AutoCloseable {
    * Takes the small entries of restless directories in one sweep, around which nothing else
    * changes.
    */
-  private void findLooseMoment() throws IOException {
+  private void findLooseMoment(Set<Original> atStart) throws IOException {
     isExact = false;
     sweeps = 0;
     long deadline = System.nanoTime() + LOOSE_PATIENCE.toNanos();
@@ -155,7 +166,8 @@ public final class TreeSnapshot implements AutoCloseable {
           wereSmall
               && restless.explain(changes.others())
               && staysAsHeld(busy, files, deadline)
-              && staysAsHeld(idleNames(), files, deadline);
+              && staysAsHeld(idleNames(), files, deadline)
+              && keepsRenamed(atStart, deadline);
     }
     restless
         .names()
@@ -176,18 +188,47 @@ public final class TreeSnapshot implements AutoCloseable {
     changes.grown().forEach(SampledFile::revertTo);
     boolean hasBytes =
         changes.others().stream()
-            .noneMatch(
-                name ->
-                    missed.contains(name)
-                        || (tree.files().get(name) instanceof VersionedFile file
-                            && !file.isOpen()
-                            && !file.isVerified()));
+            .noneMatch(name -> missed.contains(name) || lacksBytes(tree.files().get(name)));
     if (!hasBytes || !restless.explain(changes.others())) {
       note(changes, deadline);
       return false;
     }
     for (String name : changes.others()) {
       tree.dropIfGone(name);
+    }
+    return true;
+  }
+
+  /** Whether a file that has changed since it was held has no whole bytes from before that. */
+  private static boolean lacksBytes(@Nullable HeldFile file) {
+    return (file instanceof VersionedFile && !file.isOpen() && !file.isVerified())
+        || (file instanceof SampledFile sampled && sampled.mayBeTorn());
+  }
+
+  private Set<Original> originals() {
+    return tree.files().values().stream()
+        .map(HeldFile::stat)
+        .filter(FileStat::isFile)
+        .map(Original::new)
+        .collect(Collectors.toCollection(HashSet::new));
+  }
+
+  /** A file that is renamed during a loose sweep must not be missed under both of its names. */
+  private boolean keepsRenamed(Set<Original> atStart, long deadline) throws IOException {
+    Set<Original> absent = new HashSet<>(atStart);
+    absent.removeAll(originals());
+    if (absent.isEmpty()) {
+      return true;
+    }
+    HeldTree.Changes changes = tree.compare(busy);
+    changes.grown().forEach(SampledFile::revertTo);
+    for (String name : changes.others()) {
+      if (tree.statusNow(name)
+          .filter(now -> absent.contains(new Original(now.stat())))
+          .isPresent()) {
+        note(changes, deadline);
+        return false;
+      }
     }
     return true;
   }
@@ -260,6 +301,19 @@ public final class TreeSnapshot implements AutoCloseable {
         held.close();
       }
     }
+  }
+
+  /**
+   * Adds files that were excluded because they never stop changing.
+   *
+   * @throws FileChangedException if one has lost its name meanwhile
+   */
+  public void addTorn(Collection<String> names) throws IOException {
+    for (String name : names) {
+      TornFile file = tree.openTorn(name);
+      members.add(new Member(file.described(), file));
+    }
+    members.sort(Comparator.comparing(member -> member.file().name()));
   }
 
   static IOException unreadable(String name, SystemCallException cause) {

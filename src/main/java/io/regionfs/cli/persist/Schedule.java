@@ -17,6 +17,7 @@ import io.regionfs.persist.RefusedException;
 import io.regionfs.persist.Restore;
 import io.regionfs.persist.Stability;
 import io.regionfs.persist.Target;
+import io.regionfs.posix.NativeText;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -85,6 +86,9 @@ public final class Schedule implements AutoCloseable {
   /** Whether the last pass has succeeded, and a quiet generation should follow it. */
   private boolean awaitsQuiet;
 
+  /** The paths of the busy files that the last pass had to do without. */
+  private List<String> unread = List.of();
+
   /**
    * @param excludeOption the name that this option has in the command
    */
@@ -102,6 +106,7 @@ public final class Schedule implements AutoCloseable {
       long sentBytes,
       double seconds,
       List<String> growing,
+      List<String> torn,
       String state) {
     public String text() {
       String all = Counts.files(files) + ", " + Sizes.format(bytes);
@@ -109,10 +114,7 @@ public final class Schedule implements AutoCloseable {
         return "%s is unchanged since generation %d of %s: %s"
             .formatted(directory, generation, target, all);
       }
-      String some =
-          growing.stream().limit(MOST_NAMED).collect(Collectors.joining(", "))
-              + (growing.size() > MOST_NAMED ? ", …" : "");
-      return "Persisted %s as generation %d of %s: %s; sent %s, %s in %.1f s%s%s"
+      return "Persisted %s as generation %d of %s: %s; sent %s, %s in %.1f s%s%s%s"
           .formatted(
               directory,
               generation,
@@ -122,7 +124,8 @@ public final class Schedule implements AutoCloseable {
               Sizes.format(sentBytes),
               seconds,
               "; " + state,
-              growing.isEmpty() ? "" : "; still growing: " + some);
+              growing.isEmpty() ? "" : "; still growing: " + some(growing),
+              torn.isEmpty() ? "" : "; torn: " + some(torn));
     }
   }
 
@@ -157,10 +160,21 @@ public final class Schedule implements AutoCloseable {
   /**
    * Returns when the present state is safe.
    *
-   * @throws CommandException with the failure as its cause
+   * @throws CommandException with the failure as its cause; without one if a generation was
+   *     written, but lacks a busy file
    */
   public void once() throws InterruptedException {
     output.reports.accept(pass(USUAL_WARNING_PAUSE, "not finished yet", true));
+    if (!unread.isEmpty()) {
+      throw new CommandException(
+          "%s was not persisted completely: %s lacks the present bytes of %s, which changed whenever it was read: end or pause the program that writes it, or leave it out with %s"
+              .formatted(directory, target, some(unread), output.excludeOption));
+    }
+  }
+
+  private static String some(List<String> names) {
+    return names.stream().limit(MOST_NAMED).collect(Collectors.joining(", "))
+        + (names.size() > MOST_NAMED ? ", …" : "");
   }
 
   public void onLoaded(Restore restore) throws IOException {
@@ -361,6 +375,7 @@ public final class Schedule implements AutoCloseable {
 
   private Report report(Persister.Outcome outcome, Progress sent, long start) {
     awaitsQuiet = !outcome.stability().isWhole();
+    unread = outcome.unread().stream().map(NativeText::shown).toList();
     Stream.concat(outcome.warnings().stream(), sent.warnings().stream())
         .map(Progress.Warning::text)
         .filter(warned::add)
@@ -387,6 +402,7 @@ public final class Schedule implements AutoCloseable {
         sent.bytes(),
         (System.nanoTime() - start) / 1e9,
         manifest.growing(),
+        manifest.tornPaths(),
         outcome.stability().word());
   }
 
