@@ -12,6 +12,7 @@ import io.regionfs.archive.snapshot.HeldFile;
 import io.regionfs.archive.snapshot.HoldPolicy;
 import io.regionfs.archive.snapshot.LostFileException;
 import io.regionfs.archive.snapshot.MemoryGuard;
+import io.regionfs.archive.snapshot.Overwrites;
 import io.regionfs.archive.snapshot.TreeSnapshot;
 import io.regionfs.archive.snapshot.Workers;
 import io.regionfs.posix.FilesAt;
@@ -201,28 +202,50 @@ public final class Persister implements AutoCloseable {
    * Watches the directory for a second, and then takes the snapshot without the file that has
    * failed a pass, if it is a log.
    *
-   * @param isLastResort also if it is none, and without all large logs that have changed
+   * @param isLastResort also if it is none, and without all large logs and mapped buffers that have
+   *     changed
    * @return whether another attempt would differ
    */
   private boolean setAside(FileChangedException failure, boolean isLastResort) throws IOException {
     Advice unused = look();
     Instant start = clock.instant();
-    for (int looks = 0; looks < WATCHES; looks++) {
-      LockSupport.parkNanos(WATCH_PAUSE.toNanos());
-      unused = look();
-    }
     boolean differs = false;
     try (Lineage lineage = new Lineage(directory)) {
+      int root = lineage.directory();
+      var overwrites =
+          new Overwrites(root, isLastResort ? possibleBuffers(root) : List.of(), workers);
+      for (int looks = 0; looks < WATCHES; looks++) {
+        LockSupport.parkNanos(WATCH_PAUSE.toNanos());
+        unused = look();
+      }
+      Set<String> buffers = overwrites.sinceStart();
       for (Activity.Seen file : assessor.activity.seen.values()) {
         boolean hasFailed = !file.isDirectory && file.name.equals(failure.name());
-        boolean isSuspect = file.isLog && file.isLarge && file.active.isAfter(start);
+        boolean isSuspect =
+            buffers.contains(file.name)
+                || (file.isLog && file.isLarge && file.active.isAfter(start));
         if (isLastResort ? hasFailed || isSuspect : hasFailed && file.looksLikeLog()) {
-          differs |= missing.addBusy(lineage.directory(), file.name, failure);
+          differs |= missing.addBusy(root, file.name, failure);
           file.isLog = file.looksLikeLog();
         }
       }
     }
     return differs;
+  }
+
+  /** The open files that are not yet known to be large logs. An attempt finds only one of them. */
+  private List<String> possibleBuffers(int root) throws IOException {
+    List<String> names = new ArrayList<>();
+    for (Activity.Seen file : assessor.activity.seen.values()) {
+      if (file.isOpen
+          && !file.isDirectory
+          && !file.wasTruncated
+          && !(file.isLog && file.isLarge)
+          && !Databases.isPart(root, file.name)) {
+        names.add(file.name);
+      }
+    }
+    return names;
   }
 
   /** Makes a generation quiet if the directory is so now, and only logs have changed since. */

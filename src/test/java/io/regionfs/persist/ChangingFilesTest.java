@@ -1,6 +1,7 @@
 package io.regionfs.persist;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,7 +12,11 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -64,6 +69,25 @@ class ChangingFilesTest extends PersistFixture {
         .asString()
         .contains("metrics", "missing");
     assertThat(contents(loaded)).containsOnlyKeys("step-1");
+  }
+
+  @Test
+  @Tag("slow")
+  void theBuffersOfManyRanksAreStoredByOnePass() throws IOException {
+    List<MappedRows> buffers = new ArrayList<>();
+    for (int rank = 0; rank < 12; rank++) {
+      buffers.add(new MappedRows(tree.resolve("buffer-" + rank)));
+    }
+    write("step-1", 2 << 20);
+    Target busy = new SteppedTarget(target, any -> buffers.forEach(MappedRows::add));
+    ScheduledExecutorService ranks = Executors.newSingleThreadScheduledExecutor();
+    var unused =
+        ranks.scheduleAtFixedRate(() -> buffers.forEach(MappedRows::add), 0, 50, MILLISECONDS);
+    try {
+      assertThat(persist(tree, busy, keeping(1)).manifest().tornPaths()).hasSameSizeAs(buffers);
+    } finally {
+      ranks.shutdown();
+    }
   }
 
   @Test
