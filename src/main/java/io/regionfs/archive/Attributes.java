@@ -87,6 +87,10 @@ final class Attributes {
     if (file.type() != FileStat.SYMLINK) {
       attempt("its mode", failures, () -> FilesAt.setMode(parent, name, mode));
       acl(file, ArchivedXattrs.ACCESS_ACL, parent, name, failures);
+      if (file.isDirectory() && file.hasAcl()) {
+        // The ACL has brought the member's mode, but an existing directory keeps its own.
+        attempt("its mode", failures, () -> FilesAt.setMode(parent, name, mode));
+      }
       if (file.isDirectory()) {
         acl(file, ArchivedXattrs.DEFAULT_ACL, parent, name, failures);
       }

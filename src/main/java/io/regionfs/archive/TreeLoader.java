@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -32,6 +33,8 @@ public final class TreeLoader implements AutoCloseable {
 
   private final int root;
   private final Parents parents;
+  private final ChangeTimes changeTimes;
+  private final boolean isOnDisk;
   private final boolean overwrite;
   private final Progress progress;
   private final Attributes attributes = new Attributes();
@@ -70,10 +73,17 @@ public final class TreeLoader implements AutoCloseable {
   public TreeLoader(String directory, boolean overwrite, Progress progress) throws IOException {
     this.root = FilesAt.openDirectory(directory);
     this.parents = new Parents(root);
+    this.changeTimes = new ChangeTimes(parents);
+    this.isOnDisk = MountAttributes.hosts(root).isEmpty();
     this.overwrite = overwrite;
     this.progress = progress;
     this.placement = new LoadedPlacement(root);
     attributes.noteExisting(root, ".");
+  }
+
+  /** The directory was made for this load, so it has no mode of its own to keep. */
+  public void onDirectoryMade() {
+    made.add("");
   }
 
   public boolean isEmpty() throws IOException {
@@ -179,6 +189,7 @@ public final class TreeLoader implements AutoCloseable {
       removeStaging();
       finishDirectories();
     }
+    changeTimes.order();
   }
 
   /** Empty if that fails. The file is then loaded in its turn, which reports the reason. */
@@ -232,6 +243,7 @@ public final class TreeLoader implements AutoCloseable {
       link(file, file.sameAs(), old, files);
     } else {
       make(file, names, old != null, files);
+      changeTimes.onLoaded(path, file);
     }
     made.add(path);
     progress.file(file.sameAs() == null);
@@ -359,7 +371,9 @@ public final class TreeLoader implements AutoCloseable {
     }
     report(file, Attributes.place(EvictionAttributes.protecting(file), parent, name));
     report(file, Attributes.place(placement.ofDirectory(file, names), parent, name));
-    directories.put(path, file);
+    boolean keepsMode = isOnDisk && old != null && !made.contains(path);
+    directories.put(path, keepsMode ? file.inPlaceOf(Objects.requireNonNull(old)) : file);
+    changeTimes.onLoaded(path, file);
     progress.file(!path.isEmpty());
   }
 

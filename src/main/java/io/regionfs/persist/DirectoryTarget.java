@@ -23,7 +23,6 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -42,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A target in a directory of any filesystem. The directories that it makes at the top are private,
- * and all below them follows the umask. So one chmod shares the generations.
+ * and all below them admits whom its source admits. So one chmod shares the generations.
  */
 public final class DirectoryTarget implements Target {
   private static final int BUFFER_BYTES = 1 << 20;
@@ -155,7 +154,10 @@ public final class DirectoryTarget implements Target {
     makeParent(file);
     try (DropBehind pages = new DropBehind(file);
         FileChannel out =
-            FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
+            FileChannel.open(
+                file,
+                Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+                TargetModes.PRIVATE_FILE)) {
       for (long at = 0; at < size; at += BUFFER_BYTES) {
         source.fill(buffer.clear().limit((int) Math.min(BUFFER_BYTES, size - at)));
         boolean isHole = buffer.flip().equals(ZEROS) && at + BUFFER_BYTES < size;
@@ -172,11 +174,18 @@ public final class DirectoryTarget implements Target {
     Path directory = Objects.requireNonNull(file.getParent());
     if (!Files.isDirectory(directory)) {
       makeParent(directory);
-      String mode = top.equals(directory.getParent()) ? "rwx------" : "rwxrwxrwx";
-      Files.createDirectories(
-          directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(mode)));
+      if (top.startsWith(directory)) {
+        Files.createDirectories(directory);
+      } else {
+        Files.createDirectories(directory, TargetModes.PRIVATE_DIRECTORY);
+      }
     }
     unsynced.add(directory);
+  }
+
+  @Override
+  public void setAccess(String key, Access source) throws IOException {
+    TargetModes.apply(top.resolve(key), source);
   }
 
   @Override
@@ -227,6 +236,11 @@ public final class DirectoryTarget implements Target {
 
   @Override
   public boolean create(String key, byte[] content) throws IOException {
+    return create(key, content, Access.EVERYBODY);
+  }
+
+  @Override
+  public boolean create(String key, byte[] content, Access source) throws IOException {
     String unfinished = key + ".regionfs-" + Keys.random();
     ByteBuffer bytes = ByteBuffer.wrap(content);
     try {
@@ -234,6 +248,7 @@ public final class DirectoryTarget implements Target {
           unfinished,
           content.length,
           into -> into.put(bytes.limit(bytes.position() + into.remaining())));
+      setAccess(unfinished, source);
       flush();
       String from = NativeText.of(top.resolve(unfinished));
       FilesAt.rename(

@@ -119,7 +119,10 @@ final class GenerationWriter {
     byte[] bytes = ManifestFormat.write(manifest);
     Generation written = Generation.of(number, bytes);
     if (Generation.numbers(target).ceiling(number) == null) {
-      target.create(manifest.key(), bytes); // a repeated request finds the key taken by the first
+      Access readers =
+          Access.ofListing(manifest.entries().stream().map(Manifest.Entry::file).toList());
+      // A repeated request finds the key taken by the first.
+      target.create(manifest.key(), bytes, readers);
     }
     Optional<String> stored = Generation.read(target, number).map(Generation::fingerprint);
     if (!stored.equals(Optional.of(written.fingerprint()))) {

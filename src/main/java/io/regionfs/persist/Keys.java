@@ -1,9 +1,12 @@
 package io.regionfs.persist;
 
+import io.regionfs.archive.FileNames;
 import io.regionfs.posix.NativeText;
 import java.security.SecureRandom;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.regex.Matcher;
@@ -75,6 +78,22 @@ final class Keys {
     String path = NativeText.shown(name);
     boolean fits = name.length() <= MOST_PATH_BYTES && !UNSAFE.matcher(path).find();
     return FILES + pass + (fits ? "/" + path : ".other/" + index);
+  }
+
+  /**
+   * The keys of the directories that {@link #file} has put a file in, with the names of the
+   * directories that they stand for.
+   */
+  static Map<String, String> directoriesOf(String key, String name) {
+    Map<String, String> sources = new HashMap<>();
+    String source = FileNames.parent(name);
+    String at = FileNames.parent(key);
+    for (; at.indexOf('/', FILES.length()) >= 0; at = FileNames.parent(at)) {
+      sources.put(at, source);
+      source = FileNames.parent(source);
+    }
+    sources.put(at, "");
+    return sources;
   }
 
   /** Whether {@link #file} can have made this key. No such key leads out of the target. */

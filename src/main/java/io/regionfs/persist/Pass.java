@@ -221,7 +221,23 @@ final class Pass {
       workers.forEach(
           reused, item -> item.key = target.link(item.key, item.ownKey) ? item.ownKey : item.key);
     }
+    setAccess();
     return true;
+  }
+
+  /** Also for reused files, whose sources may have been closed since they were sent. */
+  private void setAccess() throws IOException {
+    Map<String, Access> sources = Access.byName(described());
+    Map<String, Access> byKey = new HashMap<>();
+    for (Item item : Lists.only(items, one -> !one.key.isEmpty())) {
+      String path = item.member.file().name();
+      byKey.merge(item.key, sources.getOrDefault(path, Access.OWNER), Access::and);
+      if (item.key.equals(item.ownKey)) {
+        Keys.directoriesOf(item.key, path)
+            .forEach((key, source) -> byKey.put(key, sources.getOrDefault(source, Access.OWNER)));
+      }
+    }
+    workers.forEach(byKey.entrySet(), one -> target.setAccess(one.getKey(), one.getValue()));
   }
 
   private List<Item> unsentVersioned() {
@@ -271,7 +287,11 @@ final class Pass {
             .filter(item -> target.hasLinks() || item.key.isEmpty() || item.key.equals(item.ownKey))
             .map(item -> item.member.file().size() + " " + item.ownKey + "\n")
             .collect(Collectors.joining());
-    target.create(Keys.PLANS + name, keys.getBytes(UTF_8));
+    target.create(Keys.PLANS + name, keys.getBytes(UTF_8), Access.ofListing(described()));
+  }
+
+  private List<ArchivedFile> described() {
+    return items.stream().map(item -> item.member.file()).toList();
   }
 
   private void send(Item item, Progress sent) throws IOException {

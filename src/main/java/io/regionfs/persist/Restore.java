@@ -192,8 +192,10 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
    * may continue the target.
    */
   public void load(Path directory, boolean overwrite, Progress progress) throws IOException {
-    if (!Files.isDirectory(directory)) {
-      Files.createDirectories(directory);
+    boolean isMissing = !Files.isDirectory(directory);
+    if (isMissing) {
+      Files.createDirectories(directory.toAbsolutePath().resolveSibling(""));
+      Files.createDirectories(directory, TargetModes.PRIVATE_DIRECTORY);
     }
     warnOfFlaws(progress);
     // An interrupt of this thread ends the reads of all.
@@ -205,6 +207,9 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
                 stored, GenerationReader.inLoadOrder(manifest), loader::isReserved);
         Workers workers = new Workers();
         Copiers copiers = Copiers.of(directory, target, progress)) {
+      if (isMissing) {
+        loader.onDirectoryMade();
+      }
       boolean isMarked = lineage.beginLoad();
       SpreadLoad spread = new SpreadLoad(lineage.directory(), manifest, stored, progress);
       loader.load(reader, spread.homes(), () -> spread.run(loader, copiers, workers));

@@ -60,8 +60,16 @@ public interface Target extends Closeable {
     }
   }
 
-  /** Writes a key that was never used. A failure may leave a part of the file. */
+  /**
+   * Writes a key that was never used, for the owner alone. A failure may leave a part of the file.
+   */
   void write(String key, long size, Source source) throws IOException;
+
+  /**
+   * Lets a file, or a directory of a pass, admit the users whom its source admits. Does nothing if
+   * the target has no modes.
+   */
+  default void setAccess(String key, Access source) throws IOException {}
 
   /** Makes all earlier writes durable, where {@link #write} does not. */
   default void flush() throws IOException {}
@@ -89,6 +97,12 @@ public interface Target extends Closeable {
    */
   @CanIgnoreReturnValue
   boolean create(String key, byte[] content) throws IOException;
+
+  /** As {@link #create(String, byte[])}, for contents that only some users may see. */
+  @CanIgnoreReturnValue
+  default boolean create(String key, byte[] content, Access source) throws IOException {
+    return create(key, content);
+  }
 
   /** Fails as the first {@link #create} would if the target cannot refuse a key that exists. */
   default void requireExclusiveCreates() throws IOException {}

@@ -277,17 +277,17 @@ public final class FilesAt {
   }
 
   /**
-   * @param accessed null: it stays
+   * @param accessed null: it stays, as does {@code modified}
    */
   public static void setTimes(
-      int directory, String path, @Nullable Instant accessed, Instant modified)
+      int directory, String path, @Nullable Instant accessed, @Nullable Instant modified)
       throws SystemCallException {
     long times = Memory.allocate(32);
     try {
       Memory.putLong(times, accessed == null ? 0 : accessed.getEpochSecond());
       Memory.putLong(times + 8, accessed == null ? LibC.UTIME_OMIT : accessed.getNano());
-      Memory.putLong(times + 16, modified.getEpochSecond());
-      Memory.putLong(times + 24, modified.getNano());
+      Memory.putLong(times + 16, modified == null ? 0 : modified.getEpochSecond());
+      Memory.putLong(times + 24, modified == null ? LibC.UTIME_OMIT : modified.getNano());
       checked(CALLS.utimensat(directory, bytes(path), times, AT_SYMLINK_NOFOLLOW));
     } finally {
       Memory.free(times);

@@ -81,7 +81,7 @@ abstract class PersistFixture {
   }
 
   Path load(long generation) throws IOException {
-    Path loaded = Files.createTempDirectory(top, "loaded");
+    Path loaded = Files.createTempDirectory(top, "loaded").resolve("tree");
     assertThat(load(generation, loaded).problems()).isEmpty();
     return loaded;
   }

@@ -72,6 +72,11 @@ record SteppedTarget(Target real, Step step) implements Target {
   }
 
   @Override
+  public void setAccess(String key, Access source) throws IOException {
+    real.setAccess(key, source);
+  }
+
+  @Override
   public void delete(String key) throws IOException {
     at("before delete " + key);
     real.delete(key);
