@@ -68,6 +68,11 @@ public final class FileNames {
     return path.substring(0, name) + DIGITS.matcher(path.substring(name)).replaceAll("\0");
   }
 
+  /** Whether the last name of the path has a digit. */
+  public static boolean isNumbered(String path) {
+    return !stem(path).equals(path);
+  }
+
   /** Whether the paths differ only in the numbers of their directories. */
   public static boolean areNamesakes(String path, String other) {
     return path.substring(parent(path).length()).equals(other.substring(parent(other).length()))

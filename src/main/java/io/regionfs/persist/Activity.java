@@ -6,6 +6,7 @@ import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.posix.FileStat;
 import java.time.Instant;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -64,6 +65,18 @@ final class Activity {
       one.isOpen = entry.version().isEmpty();
       one.isLog = entry.log();
     }
+  }
+
+  List<Seen> files() {
+    return Lists.only(seen.values(), one -> !one.isDirectory);
+  }
+
+  List<Seen> directories() {
+    return Lists.only(seen.values(), one -> one.isDirectory);
+  }
+
+  List<Seen> markers() {
+    return Lists.only(seen.values(), one -> one.isMarker);
   }
 
   Set<String> logs() {

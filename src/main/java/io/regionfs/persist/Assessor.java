@@ -1,16 +1,12 @@
 package io.regionfs.persist;
 
-import static io.regionfs.persist.Lists.only;
 
-import io.regionfs.archive.FileNames;
 import io.regionfs.archive.snapshot.FileStatus;
-import io.regionfs.persist.Activity.Seen;
 import io.regionfs.persist.Manifest.Assessment;
 import io.regionfs.posix.NativeText;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Collection;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -20,7 +16,7 @@ final class Assessor {
   final Activity activity;
   private Saves saves = Saves.NONE;
   private Manifest newest = Manifest.NONE;
-  private Manifest base = Manifest.NONE;
+  private Baseline baseline = Baseline.NONE;
   private boolean hadLarge;
   private Instant unrestSince = Instant.MAX;
   private volatile JobState job = JobState.RUNNING;
@@ -40,7 +36,8 @@ final class Assessor {
   void onLoaded(Restore restore) throws IOException {
     Manifest last = restore.newest().manifest().orElseThrow();
     activity.startFrom(restore.manifest());
-    boolean hasDoubt = !restore.doubt().isEmpty() || rules().unmarked().isPresent();
+    boolean hasDoubt =
+        !restore.doubt().isEmpty() || new MarkerRule(activity).unfinishedDirectory().isPresent();
     if (!restore.skips() && !last.files().isEmpty()) {
       new History(restore.target()).raise(last, Stability.FINAL);
     }
@@ -66,59 +63,60 @@ final class Assessor {
       unrestSince = unrest.map(Assessment::since).orElse(Instant.MAX);
     }
     newest = last;
-    base = history.finishedPart(history.read(saves.last(), last).orElse(Manifest.NONE));
+    Manifest base = history.finishedPart(history.read(saves.last(), last).orElse(Manifest.NONE));
+    baseline = new Baseline(base);
     hadLarge = hasLarge(base) || hasLarge(history.read(saves.replaced(), last).orElse(base));
   }
 
   private static boolean hasLarge(Manifest one) {
-    return one.files().stream().anyMatch(f -> !f.log() && f.file().size() >= Activity.LARGE_BYTES);
-  }
-
-  private SaveRules rules() {
-    return new SaveRules(activity, base, newest.header().time(), hadLarge);
+    return one.files().stream().anyMatch(entry -> !entry.log() && Changes.isLarge(entry));
   }
 
   /** Assesses the names as generation {@code next}. {@code missing} says since when. */
   Verdict look(Collection<FileStatus> names, Map<String, Instant> missing, Instant at, long next) {
     JobState state = at.isBefore(ended) ? JobState.RUNNING : job;
-    boolean runs = state == JobState.RUNNING;
     Instant now = Activity.earlier(at, ended);
     activity.look(names, missing, now);
-    SaveRules rules = rules();
-    if (saves.last() != newest.generation()
-        && started.get(newest.generation()) == null
-        && rules.hasFinished(newest)) {
+    Changes changes = markLogsAndCompare();
+    if (newestTurnsOutToHaveBeenAtRest(changes)) {
       saves = saves.withRest(newest.generation(), true);
-      base = newest;
-      rules = rules();
+      baseline = new Baseline(newest);
+      changes = markLogsAndCompare();
     }
-    boolean hasLost = rules.fresh.stream().anyMatch(one -> missing.containsKey(one.name));
-    boolean isCut = state == JobState.KILLED || (state == JobState.FAILED && hasLost);
-    int skips = rules.marker.filter(rules::isFresh).isPresent() ? 0 : saves.skips();
-    String half = rules.unmarked().filter(rules::isNew).filter(any -> skips == 0).orElse("/");
-    List<Seen> restless = runs || isCut ? rules.restless(now, runs) : List.of();
-    List<Seen> unrest = only(restless, one -> !FileNames.isIn(one.name, half));
-    unrestSince = unrest.isEmpty() ? Instant.MAX : Activity.earlier(unrestSince, now);
+    SaveRules rules =
+        new SaveRules(changes, new SaveRules.Look(state, now, missing), saves.skips());
+    unrestSince = rules.isDirectoryAtRest() ? Instant.MAX : Activity.earlier(unrestSince, now);
+    return new Verdict(
+        assessment(rules, now, next),
+        rules.isLargeFileBeingWritten(),
+        rules.missingPartOfTheNewestCheckpoint());
+  }
 
-    Saves kept = rules.replaced.isEmpty() ? saves : saves.withLastReplaced();
-    Set<String> leftOut = half.equals("/") ? Set.of() : Set.of(half);
-    List<Seen> open = only(restless, one -> one.isOpen);
-    Stability rank = runs || state == JobState.SUCCEEDED ? Stability.QUIET : Stability.FINAL;
-    String reason = leftOut.isEmpty() ? "" : half + " lacked the marker";
-    if (unrest.isEmpty()) {
-      var added =
-          only(rules.fresh, f -> !missing.containsKey(f.name) && !FileNames.isIn(f.name, half));
-      kept = kept.withRest(next, !added.isEmpty() || !rules.replaced.isEmpty()).withSkips(skips);
-    } else {
-      Seen first = (open.isEmpty() ? unrest : open).get(0);
-      reason = first.name + (first.isOpen ? " was being written" : " had just changed");
-    }
-    rank = !unrest.isEmpty() || (runs && rules.counted.isEmpty()) ? Stability.RECENT : rank;
-    rank = open.isEmpty() && leftOut.isEmpty() ? rank : Stability.PARTIAL;
-    long fallback = reason.isEmpty() || kept.skips() > 0 ? 0 : kept.last();
-    Instant since = Activity.earlier(unrestSince, now);
-    var result =
-        new Assessment(rank, NativeText.shown(reason), since, now, fallback, leftOut, kept);
-    return new Verdict(result, open.stream().anyMatch(one -> one.isLarge), rules.lacking(missing));
+  private Changes markLogsAndCompare() {
+    new LogRules(activity, baseline, newest.header().time()).markLogs();
+    return new Changes(activity, baseline, hadLarge);
+  }
+
+  /** A job that begins to overwrite its last save had finished that save. */
+  private boolean newestTurnsOutToHaveBeenAtRest(Changes changes) {
+    boolean isOfThisJob = !started.containsKey(newest.generation());
+    boolean wasRecent =
+        newest.assessment().filter(one -> one.stability() == Stability.RECENT).isPresent();
+    return isOfThisJob
+        && wasRecent
+        && saves.last() != newest.generation()
+        && changes.onlyTruncateAFileOf(newest);
+  }
+
+  private Assessment assessment(SaveRules rules, Instant now, long next) {
+    Saves after = rules.savesAfter(saves, next);
+    return new Assessment(
+        rules.stability(),
+        NativeText.shown(rules.doubt()),
+        Activity.earlier(unrestSince, now),
+        now,
+        rules.fallback(after),
+        rules.leftOut().map(Set::of).orElse(Set.of()),
+        after);
   }
 }

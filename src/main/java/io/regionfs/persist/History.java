@@ -77,15 +77,32 @@ public final class History {
     return manifest.without(half.map(Manifest.Assessment::unfinished).orElse(Set.of()));
   }
 
-  /** Empty if a job gets all of the newest. After more unrest than allowed, only rule 3 holds. */
+  /**
+   * The generation whose {@link #finishedPart} a job resumes from. Empty if it gets all of the
+   * newest.
+   *
+   * @param mostLost the value of {@code --persist-fallback}
+   */
   Optional<Manifest> fallback(Manifest newest, Duration mostLost) throws IOException {
-    Manifest.Assessment last = newest.header().assessment();
-    if (last == null || stabilityOf(newest).isWhole() || mostLost.isZero()) {
+    Manifest.Assessment state = newest.header().assessment();
+    boolean neverSkips = mostLost.isZero();
+    if (state == null || neverSkips || stabilityOf(newest).isWhole()) {
       return Optional.empty();
     }
-    long number = last.saves() == null ? savesOf(newest).last() : last.fallback();
-    boolean isLong = last.written().isAfter(last.since().plus(mostLost));
-    return isLong ? Optional.of(newest) : read(number, newest);
+    if (hadNotBeenAtRestForMoreThan(mostLost, state)) {
+      return Optional.of(newest);
+    }
+    return newestThatWasAtRest(newest, state);
+  }
+
+  private static boolean hadNotBeenAtRestForMoreThan(Duration time, Manifest.Assessment state) {
+    return state.written().isAfter(state.since().plus(time));
+  }
+
+  /** The writer has recorded its choice, unless it was 0.7.0. */
+  private Optional<Manifest> newestThatWasAtRest(Manifest newest, Manifest.Assessment state)
+      throws IOException {
+    return read(state.saves() == null ? savesOf(newest).last() : state.fallback(), newest);
   }
 
   /** The marks of generations that are gone. */

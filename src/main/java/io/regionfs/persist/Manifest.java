@@ -95,7 +95,7 @@ public record Manifest(Header header, List<Entry> entries) {
    * @param key where the bytes of a regular file are; empty for other entries
    * @param checksum of those bytes
    * @param growing whether a program was still appending to the file
-   * @param log whether the file was seen to be a log or a database, see {@link SaveRules}
+   * @param log whether the file was seen to be a log or a database, see {@link LogRules}
    * @param version of the bytes in their mount; empty if they had none
    * @param home the host that stored them; empty if that is not known
    * @param tear null if the file has had these bytes at one moment
