@@ -1,6 +1,5 @@
 package io.regionfs.persist;
 
-
 import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.persist.Manifest.Assessment;
 import io.regionfs.posix.NativeText;

@@ -183,7 +183,7 @@ final class ModelJob {
           layout.shard.contains("@") ? List.of(shard, shard + ".rng") : List.of(shard);
       save.files.addAll(own);
       String written = layout == Layout.RENAME ? shard.replace("step-", "tmp-") : shard;
-      actions.add(() -> directory.write(written, bytes / 4, true).host = host);
+      actions.add(() -> directory.write(written, firstPartOf(written), true).host = host);
       ends.add(
           () -> {
             for (String file :
@@ -222,6 +222,12 @@ final class ModelJob {
       actions.add(() -> directory.write(late, bytes / 2, true));
       actions.add(() -> directory.write(late, bytes, false).save = save.number);
     }
+  }
+
+  /** Looks see each truncation. The manual says that a file counts as a database otherwise. */
+  private long firstPartOf(String name) {
+    long old = directory.nodes.containsKey(name) ? directory.get(name).size : Long.MAX_VALUE;
+    return Math.min(bytes / 4, old - 1);
   }
 
   private void mark(Save save) {

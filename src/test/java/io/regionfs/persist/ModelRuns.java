@@ -93,11 +93,26 @@ final class ModelRuns {
 
   /** A file whose version the target has is not missed. */
   void lose(String name) {
+    miss(name, directory.now);
+  }
+
+  /** A full cluster has refused stores into the file's mapping, unless it was stored before. */
+  void refuseStores(String name) {
+    miss(name, Instant.MAX);
+  }
+
+  /** As in {@link MissingFiles}: no older copy stands in for a file that has lost stores. */
+  private boolean hasOverwrittenInVain() {
+    return lost.keySet().stream()
+        .anyMatch(name -> Instant.MAX.equals(lost.get(name)) && stored(name).isPresent());
+  }
+
+  private void miss(String name, Instant since) {
     if (directory.get(name).isMapped
         || stored(name)
             .filter(entry -> entry.file().modified().equals(directory.get(name).modified))
             .isEmpty()) {
-      lost.put(name, directory.now);
+      lost.put(name, since);
     }
   }
 
@@ -132,7 +147,7 @@ final class ModelRuns {
     awaitsQuiet = false;
     setMappedFilesAside();
     Assessor.Verdict verdict = verdict();
-    if (verdict.lacking().isPresent()) {
+    if (verdict.lacking().isPresent() || hasOverwrittenInVain()) {
       return Optional.empty();
     }
     long number = newest == null ? 1 : newest.generation() + 1;

@@ -35,6 +35,8 @@ class PlainDirectoryComparisonTest {
     SAVES_WHEN_WARNED,
     KILLED,
     LOSES_A_HOST,
+    /** Stores into a shard of the last save are refused, and the job exits with 0. */
+    FILLS_THE_MEMORY,
     LOSES_ALL_HOSTS
   }
 
@@ -114,7 +116,17 @@ class PlainDirectoryComparisonTest {
           lost.add(job.top + "logs/rank1");
         }
       }
+      if (end == End.FILLS_THE_MEMORY) {
+        job.lastWholeIn(left).ifPresent(save -> lost.add(save.files().get(0)));
+        lost.forEach(runs::refuseStores);
+      }
+      int storedStep = highestStoredStep();
       boolean hasPassed = end != End.LOSES_ALL_HOSTS && lastPass(end);
+      if (wasAtRest && !lost.isEmpty()) {
+        assertThat(highestStoredStep())
+            .as("no whole checkpoint is displaced: %s", story)
+            .isGreaterThanOrEqualTo(storedStep);
+      }
       if (end == End.LOSES_A_HOST && lost.stream().allMatch(name -> name.contains("logs/"))) {
         assertThat(hasPassed).as("a dead host's log blocks nothing: %s", story).isTrue();
       }
@@ -131,10 +143,11 @@ class PlainDirectoryComparisonTest {
       story.append("\nloads %d: %s".formatted(chosen.manifest().generation(), found.keySet()));
       requireFormerState(chosen, lost);
       requireCountedRows(chosen.manifest(), found);
+      boolean isPartialLoss = end == End.LOSES_A_HOST || end == End.FILLS_THE_MEMORY;
       if (end.compareTo(End.KILLED) < 0) {
         assertThat(hasPassed).as("%s", story).isTrue();
         assertThat(contentsOf(chosen.whole())).as("what was left: %s", story).isEqualTo(left);
-      } else if (wasAtRest && (end != End.LOSES_A_HOST || !hasPassed)) {
+      } else if (wasAtRest && (!isPartialLoss || !hasPassed)) {
         assertThat(job.findsHalfACheckpoint(found)).as("half a checkpoint: %s", story).isFalse();
       }
       if (end == End.KILLED && !job.hasLogs && job.calmActions > 11) {
@@ -152,14 +165,20 @@ class PlainDirectoryComparisonTest {
               && !job.changesFormat;
     }
 
+    int highestStoredStep() throws IOException {
+      return runs.generations().stream()
+          .mapToInt(one -> job.stepIn(contentsOf(one)))
+          .max()
+          .orElse(0);
+    }
+
     void work(End end) throws IOException {
       long seed = random.nextLong();
       states.add(runs.directory.contents());
       job.start(seed);
       plainJob.start(seed);
-      for (int left = 8 + random.nextInt(150);
-          left > 0 || (end == End.SAVES_WHEN_WARNED && job.isSaving);
-          left--) {
+      boolean finishesSave = end == End.SAVES_WHEN_WARNED || end == End.FILLS_THE_MEMORY;
+      for (int left = 8 + random.nextInt(150); left > 0 || (finishesSave && job.isSaving); left--) {
         job.act();
         plainJob.act();
         states.add(runs.directory.contents());
@@ -172,7 +191,7 @@ class PlainDirectoryComparisonTest {
     boolean lastPass(End end) throws IOException {
       runs.end(
           switch (end) {
-            case EXITS -> JobState.SUCCEEDED;
+            case EXITS, FILLS_THE_MEMORY -> JobState.SUCCEEDED;
             case SAVES_WHEN_WARNED -> JobState.WARNED;
             case KILLED -> JobState.KILLED;
             default -> JobState.FAILED;
