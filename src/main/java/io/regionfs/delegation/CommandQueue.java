@@ -1,9 +1,11 @@
 package io.regionfs.delegation;
 
+import io.regionfs.model.InodeId;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -154,6 +156,17 @@ final class CommandQueue {
       }
     }
     return all;
+  }
+
+  /** The inodes that the commands after this number have made, and no program has heard of. */
+  List<InodeId> unacknowledgedInodesAfter(long applied) {
+    return entries.stream()
+        .map(Entry::command)
+        .filter(Objects::nonNull)
+        .skip(Math.max(0, Math.max(applied, acknowledged) - committed))
+        .filter(command -> command.getNewInode() != 0)
+        .map(command -> new InodeId(command.getNewInode()))
+        .toList();
   }
 
   /** The last batch is committed. */

@@ -5,6 +5,7 @@ import io.regionfs.meta.Description.Trait;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.JournalEpoch;
@@ -461,6 +462,15 @@ final class JournalState {
   /** Whether the service has to be asked what has become of commands. */
   boolean hasCommands() {
     return queue.commands() > 0;
+  }
+
+  /**
+   * The new inodes that are neither committed nor salvaged.
+   *
+   * @param last the last command that the service has applied
+   */
+  List<InodeId> voidInodes(long last) {
+    return queue.unacknowledgedInodesAfter(last);
   }
 
   /**

@@ -171,9 +171,6 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
         throw e;
       }
       command.progress().undone();
-      if (applied.newInode() != 0) {
-        regions.drop(new InodeId(applied.newInode()));
-      }
       last = takeSteps(caller, state -> state.onCommand(command, caller));
     }
     if (last instanceof Step.Forward forward) {
@@ -413,9 +410,15 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
             events.call(state -> state.journal.hasCommands())
                 ? refused.salvage(List.of(commands))
                 : OptionalLong.empty();
+        last.ifPresent(this::dropVoidFiles);
         events.run(state -> state.onSalvaged(last));
       }
     }
+  }
+
+  /** The threads that made these files cannot do that: their programs may have been killed. */
+  private void dropVoidFiles(long lastApplied) {
+    events.call(state -> state.journal.voidInodes(lastApplied)).forEach(regions::drop);
   }
 
   // ---- quotas

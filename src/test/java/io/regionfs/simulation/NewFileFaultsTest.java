@@ -10,6 +10,7 @@ import io.regionfs.model.Name;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
@@ -41,6 +42,48 @@ class NewFileFaultsTest extends WorstMoments {
     cluster.scheduler.after(Duration.ofSeconds(1).toNanos(), deliver);
 
     assertThat(maker.node().metadata().attributes(made).inode()).isEqualTo(made);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aCreateThatTheServiceRefusesLeavesNoRegion(boolean killed) {
+    NodeHost maker = cluster.add(AMPLE_BYTES);
+    cluster.add(1 << 20); // too small for a backup of the journal, so changes wait for commits
+    InodeId top = directory(maker.node());
+    NodeHost.Node other = cluster.nodes.get(1).node();
+    open(other, makeFile(other, top)).close(); // so the tree is not private
+    awaitDelegation(maker, top, top);
+    Name name = Name.of("refused");
+    long before = maker.lent().status().regions();
+    Runnable reconnect =
+        cluster.network.drop(call -> call.from().equals(maker.name) && !call.request().hasHome());
+    CompletableFuture<Thread> thread = new CompletableFuture<>();
+    var failure =
+        cluster.inBackground(
+            () -> {
+              thread.complete(Thread.currentThread());
+              return catchThrowableOfType(
+                  FsException.class,
+                  () ->
+                      maker
+                          .files()
+                          .create(top, name, 0666, Program.O_RDWR, Program.CALLER)
+                          .file()
+                          .close());
+            });
+    cluster.pass(Duration.ofSeconds(1));
+    assertThat(failure).isNotDone();
+    assertThat(maker.lent().status().regions()).isEqualTo(before + 1);
+    if (killed) {
+      cluster.join(thread).interrupt();
+    }
+    cluster.pass(Duration.ofSeconds(20));
+    reconnect.run();
+    cluster.await(failure::isDone, () -> "the create hangs");
+
+    assertThat(Programs.list(other, top).contains(name)).isEqualTo(!killed);
+    cluster.eventually(
+        () -> assertThat(maker.lent().status().regions()).isEqualTo(before + (killed ? 0 : 1)));
   }
 
   @Test
