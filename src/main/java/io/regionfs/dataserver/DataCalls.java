@@ -44,6 +44,7 @@ import io.regionfs.replication.PrimaryReplica;
 import io.regionfs.replication.WriteLeaseHolder;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.store.AppendLock;
+import io.regionfs.store.AppendLock.Waiter;
 import io.regionfs.store.AppendLog;
 import io.regionfs.store.BackupReplicas;
 import io.regionfs.store.LayoutFence;
@@ -345,13 +346,14 @@ final class DataCalls {
 
       case APPEND -> {
         requireKnownOutcome(call, region, call.getAppend().getId());
-        return append(region, caller, call.getAppend(), logFor(call));
+        return append(region, waiter(caller, call), call.getAppend(), logFor(call));
       }
       case FIND_APPEND -> {
-        return findAppend(region, caller, call.getFindAppend());
+        return findAppend(region, waiter(caller, call), call.getFindAppend());
       }
       case RESERVE_APPEND -> {
-        return reserve(region, caller, call.getReserveAppend(), call.getFencesTurns());
+        return reserve(
+            region, waiter(caller, call), call.getReserveAppend(), call.getFencesTurns());
       }
       case RENEW_TURN -> {
         region.appendTurn().renew(call.getRenewTurn());
@@ -362,7 +364,7 @@ final class DataCalls {
       }
       case STORE -> {
         requireKnownOutcome(call, region, call.getStore().getId());
-        return store(region, caller, call);
+        return store(region, waiter(caller, call), call);
       }
       case COPY_FROM -> {
         return HomeReplies.offset(copies.copy(region, call.getCopyFrom()));
@@ -504,24 +506,27 @@ final class DataCalls {
       throw new FsException(Errno.EIO, "the copy has another size");
     }
     if (id != 0 && call.getUnansweredNanos() > 0) {
-      long unused =
-          logFor(call).find(region, new AppendQuery(id, call.getUnansweredNanos(), false, false));
+      long sentAt = memory.environment().nanos() - call.getUnansweredNanos();
+      long unused = logFor(call).find(region, new AppendQuery(id, sentAt, false, false));
     }
   }
 
   /** Takes the turn, so that the append is not in progress any more. */
-  private Reply findAppend(LentRegion region, NodeId caller, FindAppend ask) {
+  private Reply findAppend(LentRegion region, Waiter caller, FindAppend ask) {
     region.changes().requireHome();
     takeTurn(region, caller);
     try {
-      long offset = memory.appends().find(region, AppendQuery.of(ask));
-      return offset < 0 ? HomeReplies.DONE : HomeReplies.append(offset);
+      AppendQuery query = AppendQuery.of(ask, memory.environment().nanos());
+      long offset = memory.appends().find(region, query);
+      return offset < 0
+          ? HomeReplies.noAppend(memory.appends().reachNanos(region, query))
+          : HomeReplies.append(offset);
     } finally {
       region.appendTurn().leave();
     }
   }
 
-  private static Reply append(LentRegion region, NodeId caller, Append ask, AppendLog log) {
+  private static Reply append(LentRegion region, Waiter caller, Append ask, AppendLog log) {
     byte[] data = ask.getData().toByteArray();
     return HomeReplies.append(
         append(region, caller, data.length, sourceOf(data), ask.getId(), log));
@@ -529,7 +534,7 @@ final class DataCalls {
 
   private static long append(
       LentRegion region,
-      NodeId caller,
+      Waiter caller,
       long length,
       MemoryBytes.Source source,
       long id,
@@ -548,7 +553,7 @@ final class DataCalls {
     return (done, target, length) -> Memory.put(target, data, (int) done, (int) length);
   }
 
-  private Reply store(LentRegion region, NodeId caller, HomeCall call) {
+  private Reply store(LentRegion region, Waiter caller, HomeCall call) {
     Store ask = call.getStore();
     if (ask.getToken() == 0) {
       byte[] data = ask.getData().toByteArray();
@@ -574,7 +579,7 @@ final class DataCalls {
   }
 
   private Reply stored(
-      LentRegion region, NodeId caller, HomeCall call, long length, MemoryBytes.Source source) {
+      LentRegion region, Waiter caller, HomeCall call, long length, MemoryBytes.Source source) {
     Store ask = call.getStore();
     AppendLog log = logFor(call);
     long offset = ask.getOffset();
@@ -630,7 +635,7 @@ final class DataCalls {
 
   private static long extend(
       LentRegion region,
-      NodeId caller,
+      Waiter caller,
       Store ask,
       long length,
       MemoryBytes.Source source,
@@ -690,7 +695,7 @@ final class DataCalls {
    * @param fences whether the caller knows how broken turns are fenced. Other callers get no range,
    *     and so send their bytes with a call that can be refused
    */
-  private static Reply reserve(LentRegion region, NodeId caller, long length, boolean fences) {
+  private static Reply reserve(LentRegion region, Waiter caller, long length, boolean fences) {
     if (givesNoRange(region, length, fences)) {
       return HomeReplies.reserved(region, 0, 0); // else the caller would wait for the turn twice
     }
@@ -748,7 +753,11 @@ final class DataCalls {
     }
   }
 
-  private static void takeTurn(LentRegion region, NodeId caller) {
+  private static Waiter waiter(NodeId caller, HomeCall call) {
+    return new Waiter(caller, call.getWaiter());
+  }
+
+  private static void takeTurn(LentRegion region, Waiter caller) {
     if (!region.appendTurn().tryEnter(caller)) {
       throw new FsException(Errno.EAGAIN, "another host appends");
     }

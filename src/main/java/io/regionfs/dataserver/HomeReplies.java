@@ -199,6 +199,13 @@ final class HomeReplies {
     return reply(HomeReply.newBuilder().setOldWord(word));
   }
 
+  /**
+   * @param knownNanos as {@link io.regionfs.store.AppendLog#reachNanos}
+   */
+  static Reply noAppend(long knownNanos) {
+    return reply(HomeReply.newBuilder().setKnownNanos(knownNanos));
+  }
+
   static Reply append(long offset) {
     return reply(HomeReply.newBuilder().setAppend(AppendReply.newBuilder().setOffset(offset)));
   }

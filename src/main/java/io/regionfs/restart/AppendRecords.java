@@ -179,9 +179,9 @@ public final class AppendRecords {
     return slot != null && table.get(slot, STATE) == MADE ? table.get(slot, OFFSET) : NOT_MADE;
   }
 
-  /** Whether these records would have an append that began so many nanoseconds ago. */
-  public boolean reachBack(long nanos) {
-    return environment.nanos() - table.get(Header.CREATED) >= nanos;
+  /** The age of the oldest append that these records would have. */
+  public long reachNanos() {
+    return environment.nanos() - table.get(Header.CREATED);
   }
 
   public static FsException unknown(InodeId inode) {

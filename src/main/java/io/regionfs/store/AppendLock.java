@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  * for five seconds. Writes that are not appends do not wait for the turn, and may move the end
  * meanwhile.
  *
- * <p>Other hosts do not wait here, but ask again. So that they do not starve, nobody gets the turn
- * while a host keeps asking that has waited two seconds longer. A strict order would leave the turn
- * unused during each of their pauses.
+ * <p>Other hosts' calls do not wait here, but ask again. So that no call or thread starves, nobody
+ * gets the turn while another keeps asking that has waited two seconds longer. A strict order would
+ * leave the turn unused during each of their pauses.
  *
  * <p>A turn is <em>broken</em> if it ends while its operations may still be on their way to the
  * file's parts. Later holders hear that until one of them has fenced these operations off.
@@ -39,10 +39,20 @@ public final class AppendLock {
   private static final long HELD_NANOS = TimeUnit.SECONDS.toNanos(5);
   private static final long OVERTAKING_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /** A host that has not asked for so long loses its place. */
+  /** A waiter that has not asked for so long loses its place. */
   private static final long SILENT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  private record Waiter(long since, long askedAt) {}
+  /** So often a thread of this host asks, to keep its place. */
+  private static final long ASKING_NANOS = SILENT_NANOS / 2;
+
+  /**
+   * A call of another host.
+   *
+   * @param number tells it from the host's other calls, which must not use up its place
+   */
+  public record Waiter(NodeId host, long number) {}
+
+  private record Place(long since, long askedAt) {}
 
   /**
    * A range at the end that another host is about to fill. The epoch tells whether a shrink has cut
@@ -76,9 +86,9 @@ public final class AppendLock {
   @GuardedBy("this")
   private @Nullable CompletableFuture<Void> left;
 
-  /** The hosts that were refused. Null: none. */
+  /** Of each {@link Waiter} and {@link Thread} that was refused. Null: none. */
   @GuardedBy("this")
-  private @Nullable Map<NodeId, Waiter> waiters;
+  private @Nullable Map<Object, Place> places;
 
   AppendLock(Environment environment) {
     this.environment = environment;
@@ -90,51 +100,61 @@ public final class AppendLock {
    * @throws FsException EINTR when interrupted
    */
   void enter() {
-    long since = environment.nanos();
     try {
       while (true) {
         CompletableFuture<Void> next;
         long nanos;
         synchronized (this) {
-          boolean owed = isOwedToAnother(since);
-          if (!owed && tryTake()) {
+          if (tryTakeFor(Thread.currentThread())) {
             return;
           }
           next = left == null ? new CompletableFuture<>() : left;
           left = next;
           nanos = token == 0 ? HELD_NANOS : takenAtNanos + HELD_NANOS - environment.nanos();
-          nanos = owed ? SILENT_NANOS : nanos;
+          nanos = nanos > 0 ? Math.min(nanos, ASKING_NANOS) : ASKING_NANOS;
         }
         boolean unused = environment.await(next, Duration.ofNanos(nanos));
       }
     } catch (InterruptedException e) {
+      stopWaiting();
       throw new FsException(Errno.EINTR, "interrupted while others append", e);
     }
   }
 
-  /** Takes the turn for a host's call, or notes that it waits. {@link #leave} gives it back. */
-  public synchronized boolean tryEnter(NodeId caller) {
+  private synchronized void stopWaiting() {
+    if (places != null) {
+      places.remove(Thread.currentThread());
+    }
+    wakeThreads();
+  }
+
+  /** Takes the turn for a call, or notes that it waits. {@link #leave} gives it back. */
+  public synchronized boolean tryEnter(Waiter call) {
+    return tryTakeFor(call);
+  }
+
+  @GuardedBy("this")
+  private boolean tryTakeFor(Object waiter) {
     long now = environment.nanos();
-    Waiter before = waiters == null ? null : waiters.remove(caller);
+    Place before = places == null ? null : places.remove(waiter);
     long since = before == null || now - before.askedAt >= SILENT_NANOS ? now : before.since;
-    if (!isOwedToAnother(since) && tryTake()) {
+    if (!isOwedToAnother(since, now) && tryTake()) {
       return true;
     }
-    waiters = waiters == null ? new HashMap<>() : waiters;
-    waiters.put(caller, new Waiter(since, now));
+    places = places == null ? new HashMap<>() : places;
+    places.put(waiter, new Place(since, now));
     return false;
   }
 
   @GuardedBy("this")
-  private boolean isOwedToAnother(long since) {
-    Map<NodeId, Waiter> all = waiters;
+  private boolean isOwedToAnother(long since, long now) {
+    Map<Object, Place> all = places;
     if (all == null) {
       return false;
     }
-    long now = environment.nanos();
-    all.values().removeIf(waiter -> now - waiter.askedAt >= SILENT_NANOS);
-    waiters = all.isEmpty() ? null : all;
-    return all.values().stream().anyMatch(waiter -> since - waiter.since >= OVERTAKING_NANOS);
+    all.values().removeIf(place -> now - place.askedAt >= SILENT_NANOS);
+    places = all.isEmpty() ? null : all;
+    return all.values().stream().anyMatch(place -> since - place.since >= OVERTAKING_NANOS);
   }
 
   @GuardedBy("this")
@@ -152,6 +172,11 @@ public final class AppendLock {
   public synchronized void leave() {
     taken = false;
     token = 0;
+    wakeThreads();
+  }
+
+  @GuardedBy("this")
+  private void wakeThreads() {
     if (left != null) {
       left.complete(null);
       left = null;

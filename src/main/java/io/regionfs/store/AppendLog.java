@@ -5,7 +5,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.proto.EarlierAppends;
 import io.regionfs.restart.AppendRecords;
 import io.regionfs.store.slots.RegionSlot;
-import io.regionfs.threads.ClockDrift;
 import java.util.List;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -70,23 +69,21 @@ public final class AppendLog {
       return replicated;
     }
     long offset = records == null ? AppendRecords.NOT_MADE : records.find(id, inode);
-    if (offset == AppendRecords.NOT_MADE && query.ageNanos() > 0 && !wouldKnow(region, query)) {
+    if (offset == AppendRecords.NOT_MADE
+        && !query.isWithin(reachNanos(region, query), region.nanos())) {
       throw AppendRecords.unknown(inode);
     }
     return offset;
   }
 
-  private boolean wouldKnow(LentRegion region, AppendQuery query) {
-    long age = ClockDrift.atMost(query.ageNanos());
+  /** The age of the oldest such append that {@link #find} would find. */
+  public long reachNanos(LentRegion region, AppendQuery query) {
     // What was appended before the region came here has come with it. But a former home of an
     // older release has passed on nothing, and nobody has noticed that.
-    boolean knowsEarlier =
-        query.inherited() ? region.ageNanos() >= age : region.changes().appends().reachBack(age);
-    if (query.elsewhere() && !knowsEarlier) {
-      return false;
-    }
-    long here = knowsEarlier ? Math.min(age, region.ageNanos()) : age;
-    return records == null ? !query.inherited() : records.reachBack(here);
+    long earlier = query.inherited() ? region.ageNanos() : region.changes().appends().reachNanos();
+    long here = records != null ? records.reachNanos() : query.inherited() ? 0 : Long.MAX_VALUE;
+    long anywhere = here >= region.ageNanos() ? earlier : Math.min(earlier, here);
+    return query.elsewhere() ? anywhere : Math.max(anywhere, here);
   }
 
   /** What a new backup of the region has to know. No append is made meanwhile. */

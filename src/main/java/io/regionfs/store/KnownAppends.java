@@ -57,9 +57,9 @@ public final class KnownAppends {
     return last == null || last.id() != id ? null : last.offset();
   }
 
-  /** Whether an append would be known that began so many nanoseconds ago. */
-  synchronized boolean reachBack(long nanos) {
-    return completeSince == null || environment.nanos() - completeSince >= nanos;
+  /** The age of the oldest append that would be known. */
+  synchronized long reachNanos() {
+    return completeSince == null ? Long.MAX_VALUE : environment.nanos() - completeSince;
   }
 
   private synchronized void missUntil(long nanos) {

@@ -115,7 +115,11 @@ public final class LentRegion {
 
   /** For how long this process has had it. A promotion makes a new object. */
   long ageNanos() {
-    return host.environment().nanos() - madeNanos;
+    return nanos() - madeNanos;
+  }
+
+  long nanos() {
+    return host.environment().nanos();
   }
 
   RegionContext context() {

@@ -8,8 +8,11 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.HomeCall;
+import io.regionfs.proto.Reply;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
@@ -67,6 +70,38 @@ class AppendFaultsTest extends WorstMoments {
       assertThat(cluster.join(append.acknowledged)).isEqualTo(!idIsLost);
       assertThat(append.readFile()).containsExactly(1, 2);
     }
+  }
+
+  /** The home's process grows older meanwhile, and so seems to have seen the append begin. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anAppendIsNotRepeatedIfTheQuestionAboutItIsLate(boolean onItsWay) {
+    try (HalfReplicatedAppend append = new HalfReplicatedAppend()) {
+      Predicate<Network.Call> question =
+          atHome(HomeCall::hasFindAppend).and(call -> call.to().equals(append.ahead.name));
+      List<Network.Call> asked = cluster.network.record(question);
+      Runnable ask = onItsWay ? cluster.network.hold(question) : refuseAsBusy(question);
+      append.ahead.kill();
+      cluster.startAgain(append.ahead);
+      append.awaitFailOver();
+      cluster.await(() -> !asked.isEmpty(), () -> "the new home is not asked");
+      cluster.pass(Duration.ofMillis(onItsWay ? 1900 : 5000));
+      ask.run();
+
+      assertThat(cluster.join(append.acknowledged)).isFalse();
+      assertThat(append.readFile()).containsExactly(1, 2);
+    }
+  }
+
+  private Runnable refuseAsBusy(Predicate<Network.Call> which) {
+    return cluster.network.intercept(
+        (call, responder, next) -> {
+          if (which.test(call)) {
+            responder.reply(Reply.newBuilder().setErrno(Errno.EAGAIN.code()).build());
+          } else {
+            next.handle(call.request(), responder);
+          }
+        });
   }
 
   @Test
@@ -296,5 +331,56 @@ class AppendFaultsTest extends WorstMoments {
       assertThat(writer.read(remote, 0, 1024)).hasSize(52).containsOnlyOnce(2);
       assertThat(writer.read(remote, fallsSilent ? 51 * 8 : 0, 25 * 8)).contains(2);
     }
+  }
+
+  /** The patient call asks rarely, so a free turn is always taken before it comes again. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aWaitingAppendKeepsItsPlaceAmongOthersOfItsHost(boolean striped) {
+    NodeHost.Node first = start(4).get(0);
+    InodeId top = directory(first, "replicas", "2");
+    if (striped) {
+      Programs.setAttribute(first, top, "stripe", "2x64K");
+    }
+    InodeId file = makeFile(first, top);
+    Program home = new Program(cluster.host(cluster.consensus.layoutOf(file).home()).node());
+    Program writer = new Program(start(1).get(0));
+    try (OpenFile local = open(home.node, file);
+        OpenFile remote = open(writer.node, file)) {
+      writer.write(remote, 0, 8, 1, true);
+      Set<Thread> patient = new HashSet<>();
+      Runnable speedUp =
+          cluster.network.intercept(
+              (call, responder, next) -> {
+                long millis = call.request().getHome().getCopy() != 0 ? 200 : 0;
+                cluster.scheduler.after(
+                    Duration.ofMillis(patient.contains(Thread.currentThread()) ? 300 : millis)
+                        .toNanos(),
+                    () -> next.handle(call.request(), responder));
+              });
+      List<CompletableFuture<Boolean>> busy =
+          List.of(appendOften(home, local), appendOften(writer, remote));
+      cluster.pass(Duration.ofSeconds(1));
+      var acknowledged =
+          cluster.inBackground(
+              () -> {
+                patient.add(Thread.currentThread());
+                return appendSecond(writer, remote);
+              });
+      cluster.pass(Duration.ofSeconds(5));
+
+      assertThat(acknowledged).isCompletedWithValue(true);
+      speedUp.run();
+      busy.forEach(appending -> assertThat(cluster.join(appending)).isTrue());
+    }
+  }
+
+  private CompletableFuture<Boolean> appendOften(Program program, OpenFile open) {
+    return cluster.runInBackground(
+        () -> {
+          for (int i = 0; i < 50; i++) {
+            program.write(open, 0, 8, 1, true);
+          }
+        });
   }
 }

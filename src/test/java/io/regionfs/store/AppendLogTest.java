@@ -57,6 +57,8 @@ class AppendLogTest {
 
   private long find(Duration age, boolean elsewhere, boolean inherited) {
     return new AppendLog(records.appends())
-        .find(home.memory.find(FILE), new AppendQuery(1, age.toNanos(), elsewhere, inherited));
+        .find(
+            home.memory.find(FILE),
+            new AppendQuery(1, time.nanos() - age.toNanos(), elsewhere, inherited));
   }
 }

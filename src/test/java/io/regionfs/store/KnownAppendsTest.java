@@ -23,20 +23,18 @@ class KnownAppendsTest {
   @Test
   void anEarlierLossOfThePrimaryDoesNotHideTheBackups() {
     backup.take(EarlierAppends.newBuilder().setCompleteNanos(60 * SECOND).build());
-    assertThat(backup.reachBack(10 * SECOND)).isTrue();
-    assertThat(backup.reachBack(11 * SECOND)).isFalse();
+    assertThat(backup.reachNanos()).isEqualTo(10 * SECOND);
   }
 
   @Test
   void aLaterLossOfThePrimaryCountsEvenIfItsClockIsFast() {
     backup.take(EarlierAppends.newBuilder().setCompleteNanos(5 * SECOND).build());
-    assertThat(backup.reachBack(47 * SECOND / 10)).isTrue();
-    assertThat(backup.reachBack(48 * SECOND / 10)).isFalse();
+    assertThat(backup.reachNanos()).isEqualTo(475 * SECOND / 100);
   }
 
   @Test
   void aPrimaryThatHasLostNothingMakesUpForTheLoss() {
     backup.take(EarlierAppends.getDefaultInstance());
-    assertThat(backup.reachBack(60 * SECOND)).isTrue();
+    assertThat(backup.reachNanos()).isEqualTo(Long.MAX_VALUE);
   }
 }

@@ -306,10 +306,10 @@ public final class LayoutRegion implements Region {
       long now = regions.environment().nanos();
       if (sentTo != null) {
         elsewhere |= !home.equals(sentTo);
-        return region.findAppend(new AppendQuery(id, now - sentAt, elsewhere, false));
+        return region.findAppend(new AppendQuery(id, sentAt, elsewhere, false));
       }
       return view.layout.wanted() > 1 && now - homeSeenAt > AppendQuery.SAME_HOME_NANOS
-          ? region.findAppend(new AppendQuery(id, 0, false, false))
+          ? region.findAppend(new AppendQuery(id, null, false, false))
           : -1;
     }
   }
@@ -320,10 +320,7 @@ public final class LayoutRegion implements Region {
         region ->
             region.findAppend(
                 new AppendQuery(
-                    append.id(),
-                    regions.environment().nanos() - append.since(),
-                    append.mayBeElsewhere(view.layout),
-                    true)));
+                    append.id(), append.since(), append.mayBeElsewhere(view.layout), true)));
   }
 
   @Override

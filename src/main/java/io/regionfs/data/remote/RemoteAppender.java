@@ -11,12 +11,15 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.data.homes.HomeClient;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.proto.Append;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Store;
+import io.regionfs.restart.AppendRecords;
+import io.regionfs.threads.Environment;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,13 +37,20 @@ final class RemoteAppender {
   /** A reservation of this length is granted by a primary that orders all appends itself, too. */
   private static final long TURN_BYTES = 1;
 
+  /** A late answer makes an append seem older than it was, so the home is asked again. */
+  private static final int MOST_QUESTIONS = 4;
+
+  private final Environment environment;
+  private final InodeId inode;
   private final RemoteRegion region;
   private final StripeWriter writer;
 
   /** Whether the primary has refused to reserve a range for a turn. */
   private volatile boolean ordered;
 
-  RemoteAppender(RemoteRegion region, StripeWriter writer) {
+  RemoteAppender(Environment environment, InodeId inode, RemoteRegion region, StripeWriter writer) {
+    this.environment = environment;
+    this.inode = inode;
     this.region = region;
     this.writer = writer;
   }
@@ -50,25 +60,41 @@ final class RemoteAppender {
     if (length <= MAX_INLINE_BYTES) {
       Append append =
           Append.newBuilder().setData(ForwardedWriter.copyOf(local, length)).setId(id).build();
-      HomeReply reply = region.untilAnswered(call.setAppend(append), length);
+      HomeReply reply = inTurn(call.setAppend(append), length);
       region.transfers().traffic().calls().written(length);
       return reply.getAppend().getOffset();
     }
     return appendStaged(call, length, local, id);
   }
 
+  /** Makes a call that needs the turn. It keeps its place among the waiting while it asks again. */
+  private HomeReply inTurn(HomeCall.Builder call, long bytes) {
+    return region.untilAnswered(call.setWaiter(environment.random().nextLong()), bytes);
+  }
+
   /** The answer has no token if the home orders appends. */
   private AppendReply reserve(long length) {
-    return region
-        .untilAnswered(HomeCall.newBuilder().setReserveAppend(length).setFencesTurns(true))
+    return inTurn(HomeCall.newBuilder().setReserveAppend(length).setFencesTurns(true), 0)
         .getAppend();
   }
 
-  /** As {@link Region#findAppend}. */
+  /**
+   * As {@link Region#findAppend}. The home cannot tell for how long the question has been on its
+   * way, so only this host can decide whether the home's knowledge reaches back to the append.
+   */
   long find(AppendQuery query) {
     try {
-      HomeReply reply = region.untilAnswered(HomeCall.newBuilder().setFindAppend(query.message()));
-      return reply.hasAppend() ? reply.getAppend().getOffset() : -1;
+      for (int i = 0; i < MOST_QUESTIONS; i++) {
+        HomeReply reply =
+            inTurn(HomeCall.newBuilder().setFindAppend(query.message(environment.nanos())), 0);
+        if (reply.hasAppend()) {
+          return reply.getAppend().getOffset();
+        }
+        if (!reply.hasKnownNanos() || query.isWithin(reply.getKnownNanos(), environment.nanos())) {
+          return -1;
+        }
+      }
+      throw AppendRecords.unknown(inode);
     } catch (FsException e) {
       if (e.errno() != Errno.EOPNOTSUPP) {
         throw e;
@@ -87,8 +113,7 @@ final class RemoteAppender {
       Store staged =
           region.untilDone(transfer -> ForwardedWriter.stageAppend(transfer, length, local));
       try {
-        HomeReply reply =
-            region.untilAnswered(call.clone().setStore(staged.toBuilder().setId(id)), length);
+        HomeReply reply = inTurn(call.clone().setStore(staged.toBuilder().setId(id)), length);
         region.noteStored(reply);
         return reply.getAppend().getOffset();
       } catch (FsException e) {
@@ -145,8 +170,7 @@ final class RemoteAppender {
     }
     HomeCall.Builder call = HomeCall.newBuilder().setStore(store);
     try {
-      HomeReply reply =
-          turn == 0 ? region.untilAnswered(call, span) : HomeClient.granted(region.replyTo(call));
+      HomeReply reply = turn == 0 ? inTurn(call, span) : HomeClient.granted(region.replyTo(call));
       region.noteStored(reply);
       return reply.getAppend().getOffset();
     } catch (FsException e) {
