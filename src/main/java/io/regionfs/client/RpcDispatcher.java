@@ -9,6 +9,7 @@ import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.verbs.FabricListener;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +24,7 @@ public final class RpcDispatcher implements RpcHandler {
   private volatile @Nullable CallGate gate;
   private volatile @Nullable RpcHandler metadata;
   private volatile @Nullable RpcHandler home;
+  private volatile Supplier<Reply> introduction = Reply::getDefaultInstance;
   private volatile @Nullable RpcHandler recalls;
   private volatile @Nullable RpcHandler activity;
   private volatile @Nullable RpcHandler origins;
@@ -59,6 +61,11 @@ public final class RpcDispatcher implements RpcHandler {
 
   public void connectHome(RpcHandler handler) {
     home = handler;
+  }
+
+  /** What a host hears when it connects. */
+  public void answerIntroductions(Supplier<Reply> answer) {
+    introduction = answer;
   }
 
   public void connectActivity(RpcHandler handler) {
@@ -115,7 +122,7 @@ public final class RpcDispatcher implements RpcHandler {
   private void introduce(Request request, RpcResponder responder) {
     RpcHandler regions = home;
     if (regions == null || request.getTicket() != 0) {
-      responder.reply(Reply.getDefaultInstance());
+      responder.reply(introduction.get());
     } else {
       regions.handle(request, responder);
     }

@@ -216,6 +216,7 @@ public final class NodeCore {
     calls.answerCacheBy(sealed.calls());
     calls.answerBorrowersBy(new MappedFilesOfMount(mounted, succession != null));
     replicator.inventory().findUnreported();
+    dispatcher.answerIntroductions(calls::introduction);
     dispatcher.connectHome(calls);
     replicator.recover();
     home = new Home(replicator, backups, calls, regions, quotas, origins, sealed);

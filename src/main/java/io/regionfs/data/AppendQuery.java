@@ -1,6 +1,7 @@
 package io.regionfs.data;
 
 import io.regionfs.proto.FindAppend;
+import io.regionfs.proto.HomeCall;
 import io.regionfs.threads.ClockDrift;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -12,19 +13,27 @@ import org.jspecify.annotations.Nullable;
  *     time; null: the home is taken to know all appends
  * @param elsewhere whether another home may have made it
  * @param inherited whether an earlier process of the asking node has begun it
+ * @param records the mark that the home's records have had during all attempts; 0: not known
  */
-public record AppendQuery(long id, @Nullable Long beganAt, boolean elsewhere, boolean inherited) {
+public record AppendQuery(
+    long id, @Nullable Long beganAt, boolean elsewhere, boolean inherited, long records) {
   /** Less than the time from a home's last answer to the end of its lease. */
   public static final long SAME_HOME_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+  public AppendQuery(long id, @Nullable Long beganAt, boolean elsewhere, boolean inherited) {
+    this(id, beganAt, elsewhere, inherited, 0);
+  }
+
   /** The append seems younger by the time that the message has been on its way. */
-  public static AppendQuery of(FindAppend message, long now) {
+  public static AppendQuery of(HomeCall call, long now) {
+    FindAppend message = call.getFindAppend();
     long id = message.getId();
     if (message.getAgeNanos() > 0) {
       return new AppendQuery(id, now - message.getAgeNanos(), message.getLayoutChanged(), true);
     }
     Long beganAt = message.getOwnAgeNanos() > 0 ? now - message.getOwnAgeNanos() : null;
-    return new AppendQuery(id, beganAt, message.getTriedElsewhere(), false);
+    return new AppendQuery(
+        id, beganAt, message.getTriedElsewhere(), false, call.getAppendRecords());
   }
 
   public FindAppend message(long now) {

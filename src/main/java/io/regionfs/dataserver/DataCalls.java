@@ -29,7 +29,6 @@ import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Exposures;
 import io.regionfs.proto.FileBytesList;
-import io.regionfs.proto.FindAppend;
 import io.regionfs.proto.FurtherStripes;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
@@ -94,6 +93,10 @@ final class DataCalls {
     this.leases = leases;
     this.memory = memory;
     this.copies = new RangeCopies(memory, others);
+  }
+
+  Reply introduction() {
+    return HomeReplies.introduced(memory.appends().mark());
   }
 
   /**
@@ -349,7 +352,7 @@ final class DataCalls {
         return append(region, waiter(caller, call), call.getAppend(), logFor(call));
       }
       case FIND_APPEND -> {
-        return findAppend(region, waiter(caller, call), call.getFindAppend());
+        return findAppend(region, waiter(caller, call), call);
       }
       case RESERVE_APPEND -> {
         return reserve(
@@ -507,16 +510,18 @@ final class DataCalls {
     }
     if (id != 0 && call.getUnansweredNanos() > 0) {
       long sentAt = memory.environment().nanos() - call.getUnansweredNanos();
-      long unused = logFor(call).find(region, new AppendQuery(id, sentAt, false, false));
+      long unused =
+          logFor(call)
+              .find(region, new AppendQuery(id, sentAt, false, false, call.getAppendRecords()));
     }
   }
 
   /** Takes the turn, so that the append is not in progress any more. */
-  private Reply findAppend(LentRegion region, Waiter caller, FindAppend ask) {
+  private Reply findAppend(LentRegion region, Waiter caller, HomeCall call) {
     region.changes().requireHome();
     takeTurn(region, caller);
     try {
-      AppendQuery query = AppendQuery.of(ask, memory.environment().nanos());
+      AppendQuery query = AppendQuery.of(call, memory.environment().nanos());
       long offset = memory.appends().find(region, query);
       return offset < 0
           ? HomeReplies.noAppend(memory.appends().reachNanos(region, query))

@@ -144,6 +144,11 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     return result;
   }
 
+  /** What a host hears when it connects. */
+  public Reply introduction() {
+    return calls.introduction();
+  }
+
   @Override
   public void handle(Request request, RpcResponder responder) {
     if (request.hasIntroduction()) {

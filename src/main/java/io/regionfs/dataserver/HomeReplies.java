@@ -199,6 +199,10 @@ final class HomeReplies {
     return reply(HomeReply.newBuilder().setOldWord(word));
   }
 
+  static Reply introduced(long appendRecords) {
+    return reply(HomeReply.newBuilder().setAppendRecords(appendRecords));
+  }
+
   /**
    * @param knownNanos as {@link io.regionfs.store.AppendLog#reachNanos}
    */

@@ -179,6 +179,11 @@ public final class AppendRecords {
     return slot != null && table.get(slot, STATE) == MADE ? table.get(slot, OFFSET) : NOT_MADE;
   }
 
+  /** Stays the same, also for the next process, until an append is forgotten before its time. */
+  public long mark() {
+    return table.get(Header.CREATED);
+  }
+
   /** The age of the oldest append that these records would have. */
   public long reachNanos() {
     return environment.nanos() - table.get(Header.CREATED);

@@ -81,9 +81,23 @@ public final class AppendLog {
     // What was appended before the region came here has come with it. But a former home of an
     // older release has passed on nothing, and nobody has noticed that.
     long earlier = query.inherited() ? region.ageNanos() : region.changes().appends().reachNanos();
-    long here = records != null ? records.reachNanos() : query.inherited() ? 0 : Long.MAX_VALUE;
+    long here = reachOfRecords(query);
     long anywhere = here >= region.ageNanos() ? earlier : Math.min(earlier, here);
     return query.elsewhere() ? anywhere : Math.max(anywhere, here);
+  }
+
+  private long reachOfRecords(AppendQuery query) {
+    if (records == null) {
+      return query.inherited() ? 0 : Long.MAX_VALUE;
+    }
+    // Clocks cannot prove that for an append which began just after this host's first start.
+    boolean areOlder = query.records() != 0 && query.records() == records.mark();
+    return areOlder ? Long.MAX_VALUE : records.reachNanos();
+  }
+
+  /** As {@link AppendRecords#mark}; 0: there are no records. */
+  public long mark() {
+    return records == null ? 0 : records.mark();
   }
 
   /** What a new backup of the region has to know. No append is made meanwhile. */

@@ -250,6 +250,33 @@ class AppendFaultsTest extends WorstMoments {
     }
   }
 
+  /** The clocks may have drifted apart by more than the home's age when the append began. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anAppendToAYoungHomeOutlastsItsSlowRestart(boolean striped) {
+    Program writer = new Program(start(1).get(0));
+    NodeHost young = cluster.add(AMPLE_BYTES, "dirsync");
+    InodeId top = striped ? directory(young.node(), "stripe", "2x64K") : InodeId.ROOT;
+    InodeId file = makeFile(young.node(), top);
+    assertThat(cluster.consensus.layoutOf(file).home()).isEqualTo(young.id());
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      Runnable deliver =
+          cluster.network.drop(atHome(call -> call.hasAppend() || call.hasCommitAppend()));
+      var acknowledged = cluster.inBackground(() -> appendSecond(writer, open));
+      cluster.pass(Duration.ofMillis(100));
+      young.kill();
+      Runnable endNotices = young.announceSuccessor();
+      deliver.run();
+      cluster.pass(Duration.ofSeconds(50));
+      endNotices.run();
+      cluster.startAgain(young);
+
+      assertThat(cluster.join(acknowledged)).isTrue();
+      assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
+    }
+  }
+
   @Test
   void aWaitingAppendFollowsAMoveToAHostThatHasJustStarted() throws InterruptedException {
     List<NodeHost.Node> nodes = start(2);

@@ -118,7 +118,7 @@ public final class HomeClient {
   }
 
   private Reply reply(NodeId home, HomeCall call, Duration deadline, boolean againIsAnAnswer) {
-    NumberedCall numbered = new NumberedCall(call, deadline, againIsAnAnswer);
+    NumberedCall numbered = new NumberedCall(home, call, deadline, againIsAnAnswer);
     try {
       Reply reply = homes.untilDone(home, numbered);
       if (call.hasChangeWord()) {
@@ -144,6 +144,7 @@ public final class HomeClient {
    * because the home has not carried out the call then.
    */
   private final class NumberedCall implements Homes.Attempt<Reply> {
+    private final NodeId home;
     private final HomeCall call;
     private final Duration deadline;
     private final boolean againIsAnAnswer;
@@ -153,7 +154,8 @@ public final class HomeClient {
     /** Whether an attempt may have been carried out although no answer has come. */
     private boolean unanswered;
 
-    NumberedCall(HomeCall call, Duration deadline, boolean againIsAnAnswer) {
+    NumberedCall(NodeId home, HomeCall call, Duration deadline, boolean againIsAnAnswer) {
+      this.home = home;
       this.call = call;
       this.deadline = deadline;
       this.againIsAnAnswer = againIsAnAnswer;
@@ -180,6 +182,9 @@ public final class HomeClient {
     private Request withAge(Request numbered) {
       Request.Builder repeated = numbered.toBuilder();
       repeated.getHomeBuilder().setUnansweredNanos(homes.environment().nanos() - since);
+      if (!call.hasFindAppend()) { // that asks about an older call
+        repeated.getHomeBuilder().setAppendRecords(homes.appendRecordsSince(home, since));
+      }
       return repeated.build();
     }
 

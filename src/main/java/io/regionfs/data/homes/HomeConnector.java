@@ -70,6 +70,16 @@ final class HomeConnector implements AutoCloseable {
   /** When an attempt to connect has last failed, by {@link Environment#nanos}; null: none has. */
   private volatile @Nullable Long failedAt;
 
+  /** Null until the home has been reached. Changes while the lock is held. */
+  private volatile @Nullable SeenRecords records;
+
+  /**
+   * What the home has said of its records of appends.
+   *
+   * @param since when it has last said something else; null: never
+   */
+  private record SeenRecords(long mark, @Nullable Long since) {}
+
   HomeConnector(
       Environment environment,
       NodeId home,
@@ -195,6 +205,20 @@ final class HomeConnector implements AutoCloseable {
     return new LanedConnection(lanes);
   }
 
+  /** As {@link Homes#appendRecordsSince}. */
+  long appendRecordsSince(long nanos) {
+    SeenRecords seen = records;
+    return seen != null && (seen.since == null || nanos - seen.since > 0) ? seen.mark : 0;
+  }
+
+  /** A home that is still starting says 0. No mark comes back, so that hides no change. */
+  private void noteRecords(long mark) {
+    SeenRecords before = records;
+    if (before == null || (mark != 0 && mark != before.mark)) {
+      records = new SeenRecords(mark, before == null ? null : environment.nanos());
+    }
+  }
+
   /** Returns the client for the calls that belong to the connection. */
   private RpcClient introduce(ClusterNode node, Connection connection, RpcClient calls)
       throws TransferException, InterruptedException {
@@ -204,6 +228,7 @@ final class HomeConnector implements AutoCloseable {
     }
     if (connection.ticket() == 0) {
       requireOnlyClaim(node);
+      noteRecords(0);
       return calls;
     }
     RpcClient ticketed = withTicket(calls, connection);
@@ -214,6 +239,7 @@ final class HomeConnector implements AutoCloseable {
       if (reply.getErrno() != 0) {
         throw new TransferException(Reason.DISCONNECTED, reply.getDetail());
       }
+      noteRecords(reply.getHome().getAppendRecords());
       return ticketed;
     } catch (RpcException e) {
       throw new TransferException(Reason.DISCONNECTED, String.valueOf(e.getMessage()), e);

@@ -108,6 +108,14 @@ public final class Homes implements AutoCloseable {
     return paces.computeIfAbsent(home, unused -> new Pace(environment));
   }
 
+  /**
+   * The mark of the home's records of appends, if they have had it whenever this process has called
+   * since that {@link Environment#nanos}; otherwise 0.
+   */
+  public long appendRecordsSince(NodeId home, long nanos) {
+    return peer(home).appendRecordsSince(nanos);
+  }
+
   public RemoteTraffic traffic() {
     return traffic;
   }

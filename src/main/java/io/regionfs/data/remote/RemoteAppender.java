@@ -85,8 +85,7 @@ final class RemoteAppender {
   long find(AppendQuery query) {
     try {
       for (int i = 0; i < MOST_QUESTIONS; i++) {
-        HomeReply reply =
-            inTurn(HomeCall.newBuilder().setFindAppend(query.message(environment.nanos())), 0);
+        HomeReply reply = inTurn(question(query), 0);
         if (reply.hasAppend()) {
           return reply.getAppend().getOffset();
         }
@@ -105,6 +104,13 @@ final class RemoteAppender {
       }
       return -1; // such a home recognises the id when the append is repeated
     }
+  }
+
+  private HomeCall.Builder question(AppendQuery query) {
+    Long beganAt = query.inherited() ? null : query.beganAt();
+    return HomeCall.newBuilder()
+        .setFindAppend(query.message(environment.nanos()))
+        .setAppendRecords(beganAt == null ? 0 : region.appendRecordsSince(beganAt));
   }
 
   /** Appends through memory that the home provides. The home then writes all bytes at once. */

@@ -196,6 +196,11 @@ final class RemoteRegion implements Region {
     return caller.untilAnswered(home, target.complete(call).build(), deadline(bytes));
   }
 
+  /** As {@link Homes#appendRecordsSince}. */
+  long appendRecordsSince(long nanos) {
+    return homes.appendRecordsSince(home, nanos);
+  }
+
   /** As {@link HomeClient#replyOf}. */
   Reply replyTo(HomeCall.Builder call) {
     return caller.replyOf(home, target.complete(call).build(), deadline(0));
