@@ -86,6 +86,7 @@ final class Calls {
   private @Nullable Object watchResult(
       @Nullable Object result, NodeHost.Node node, List<Object> arguments) {
     if (result instanceof FileSystem.Created made) {
+      faults.outages.onCreated(made.attributes().inode());
       List<Object> inodes = List.of(made.attributes().inode(), arguments.get(0));
       return new FileSystem.Created(
           made.attributes(), watch(OpenFile.class, made.file(), node, inodes));

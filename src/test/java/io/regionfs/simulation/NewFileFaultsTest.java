@@ -12,7 +12,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -166,6 +168,43 @@ class NewFileFaultsTest extends WorstMoments {
     cluster.startAgain(maker);
 
     assertThat(cluster.operator().isLost(maker.files().inodeOf(top, NAME))).isTrue();
+  }
+
+  /** The service lists the backup from the beginning, so the open has to wait for it. */
+  @Test
+  void aDelegatedFileIsLostWithItsMakerOnlyWhileItsOpenWaitsForTheBackup() {
+    cluster.addAll(2, AMPLE_BYTES);
+    NodeHost maker = cluster.nodes.get(0);
+    NodeHost backup = cluster.nodes.get(1);
+    Outages outages = new Outages(cluster);
+    InodeId top = directory(maker.node(), "replicas", "2");
+    awaitDelegation(maker, top, top);
+    Function<Name, InodeId> create =
+        name -> {
+          var made = maker.files().create(top, name, 0666, Program.O_RDWR, Program.CALLER);
+          made.file().close();
+          return made.attributes().inode();
+        };
+    List<InodeId> earlier = Stream.of("a", "b", "c").map(Name::of).map(create).toList();
+    Runnable reconnect = cluster.network.isolate(backup.name);
+    var opening = new CompletableFuture<InodeId>();
+    maker.process().execute(() -> opening.complete(create.apply(NAME)));
+    cluster.pass(Duration.ofSeconds(5));
+    InodeId file = cluster.consensus.view().find(top, NAME).orElseThrow();
+    assertThat(cluster.consensus.layoutOf(file).part(0).inSync()).containsExactly(backup.id());
+    assertThat(opening).isNotDone();
+
+    maker.kill();
+    maker.loseMemory();
+    outages.onPowerLoss(maker);
+    reconnect.run();
+    cluster.awaitLeaseEnd(maker);
+    cluster.startAgain(maker);
+    cluster.pass(Duration.ofSeconds(10));
+
+    assertThat(cluster.operator().isLost(file)).isTrue();
+    assertThat(outages.isLost(file)).isTrue();
+    assertThat(earlier).noneMatch(cluster.operator()::isLost).noneMatch(outages::isLost);
   }
 
   @ParameterizedTest

@@ -2,8 +2,10 @@ package io.regionfs.simulation;
 
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.model.ReplicaSet.Role;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -31,6 +33,9 @@ final class Outages {
 
   private final Set<InodeId> lost = new HashSet<>();
 
+  /** The files whose creating open has returned. */
+  private final Set<InodeId> created = new HashSet<>();
+
   /** The node that has lost its lease before a second one had joined, until it is back. */
   private NodeId lostAlone = NodeId.NONE;
 
@@ -45,6 +50,10 @@ final class Outages {
   void onPowerLoss(NodeHost host) {
     blank.add(host);
     update();
+  }
+
+  void onCreated(InodeId file) {
+    created.add(file);
   }
 
   private void update() {
@@ -66,10 +75,29 @@ final class Outages {
     }
     wiped.removeIf(copy -> copiesOf(copy.file).noneMatch(part -> part.contains(copy.host)));
     for (Copy copy : wiped) {
-      if (hasPartOnlyAt(copy.file, host -> wiped.contains(new Copy(copy.file, host)))) {
+      if (hasPartOnlyAt(copy.file, host -> isMissing(copy.file, host))) {
         lost.add(copy.file);
       }
     }
+  }
+
+  private boolean isMissing(InodeId file, NodeId host) {
+    return wiped.contains(new Copy(file, host)) || isNotMadeYet(file, host);
+  }
+
+  /**
+   * In a delegated directory, a file's first layout lists its backups while the command is still on
+   * its way to them. They are promised only when the creating open returns.
+   */
+  private boolean isNotMadeYet(InodeId file, NodeId backup) {
+    Layout layout = consensus.layoutOf(file);
+    if (created.contains(file) || layout.version() != 1 || layout.roleOf(backup) != Role.IN_SYNC) {
+      return false;
+    }
+    NodeHost host = cluster.host(backup);
+    return host.isUp()
+        && !host.lent().heldCopies().has(file)
+        && host.lent().findOrNull(file) == null;
   }
 
   private Stream<List<NodeId>> copiesOf(InodeId file) {
@@ -101,8 +129,7 @@ final class Outages {
 
   /** See {@link Cause#COPIES_AWAY}. */
   boolean areCopiesAway(InodeId file) {
-    return isLost(file)
-        || hasPartOnlyAt(file, host -> isAway(host) || wiped.contains(new Copy(file, host)));
+    return isLost(file) || hasPartOnlyAt(file, host -> isAway(host) || isMissing(file, host));
   }
 
   /** See {@link Cause#HOLDER_AWAY}. */
