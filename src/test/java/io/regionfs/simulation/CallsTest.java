@@ -1,5 +1,6 @@
 package io.regionfs.simulation;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.fs.OpenFile;
@@ -8,6 +9,9 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.proto.Reply;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -39,6 +43,25 @@ class CallsTest extends WorstMoments {
               }
             })
         .matches(e -> e instanceof FsException failure && Cause.COPIES_AWAY.explains(failure));
+  }
+
+  @Test
+  void soMayOneOfAHostThatWasLostWhileItStarted() {
+    NodeHost starting = cluster.newHost(AMPLE_BYTES, List.of());
+    Predicate<Network.Call> inventory =
+        call -> call.from().equals(starting.name) && call.request().getQuery().hasFilesAt();
+    var unused = cluster.network.drop(inventory);
+    starting.start();
+    cluster.pass(Duration.ofSeconds(5));
+    InodeId striped = makeFile(caller, directory(caller, "stripe", "2x64K"));
+    try (OpenFile open = caller.calls().open(striped, Program.O_RDWR, Program.CALLER)) {
+      assertThat(cluster.consensus.layoutOf(striped).parts()).hasSize(2);
+      assertThat(starting.isUp()).isFalse();
+      starting.kill();
+
+      assertThatThrownBy(() -> new Program(caller).write(open, 64 << 10, 8, 1, false))
+          .matches(e -> e instanceof FsException failure && Cause.COPIES_AWAY.explains(failure));
+    }
   }
 
   @ParameterizedTest

@@ -68,6 +68,7 @@ public final class NodeHost extends Host {
   private final MountFlags flags;
   private Consumer<Node> programs = node -> {};
   private @Nullable Node node;
+  private NodeId id = NodeId.NONE;
   private final @Nullable SimulatedDisk disk;
   private int boots;
   private boolean hasStarted;
@@ -122,9 +123,9 @@ public final class NodeHost extends Host {
     return node != null && !node.process.isDead();
   }
 
-  /** {@link NodeId#NONE} before it has joined. */
+  /** {@link NodeId#NONE} before it has joined. Others can use it from then on, before it is up. */
   public NodeId id() {
-    return node == null ? NodeId.NONE : node.membership().node();
+    return id;
   }
 
   /** A new one after each loss of power. */
@@ -185,6 +186,7 @@ public final class NodeHost extends Host {
                 cluster.network.lanes.furtherAddresses(),
                 KernelPage.BYTES),
             null);
+    id = session.membership().node();
     session.identify(dispatcher, listener);
     LentMemoryOptions options =
         TestMemory.options(
