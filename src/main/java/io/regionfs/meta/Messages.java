@@ -85,6 +85,11 @@ public final class Messages {
     }
   }
 
+  /** The cache's top directory in a value of {@link Metadata#ORIGIN}. */
+  public static InodeId cacheOf(byte[] place) {
+    return new InodeId(place(place).getCache());
+  }
+
   /** Whether a value of {@link Metadata#ORIGIN} is that of a directory with unknown names. */
   public static boolean isClosed(byte[] place) {
     return place(place).getClosed();

@@ -138,6 +138,12 @@ public interface Metadata extends AutoCloseable {
   DirectoryPage list(InodeId directory, long afterCookie);
 
   /**
+   * As {@link #list}, but of a cache's entries only those that programs have made, and the
+   * directories that have such entries at any depth. A page fits into an extended attribute.
+   */
+  DirectoryPage listNew(InodeId directory, long afterCookie);
+
+  /**
    * The regular files of the page that listed this file, in their order. It is the same object for
    * all of them. Empty if no such page is cached. Makes no call.
    */

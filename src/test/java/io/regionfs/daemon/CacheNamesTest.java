@@ -15,15 +15,18 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.NewNamesPage;
 import io.regionfs.posix.processes.Processes;
 import io.regionfs.proto.ChangeCache;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -258,6 +261,33 @@ class CacheNamesTest {
     for (String path : List.of("gone/deep/data", "index", "replaced")) {
       assertThat(cache.read(second, path)).hasSize(10);
     }
+  }
+
+  private List<String> newNames(InodeId directory) {
+    List<String> names = new ArrayList<>();
+    long next = 0;
+    do {
+      byte[] attribute = (NewNamesPage.ATTRIBUTE + next).getBytes(StandardCharsets.UTF_8);
+      NewNamesPage page = NewNamesPage.of(first.files().xattr(directory, attribute));
+      page.entries().forEach(entry -> names.add(entry.name()));
+      next = page.next();
+    } while (next != 0);
+    return names;
+  }
+
+  @Test
+  void theNewNamesOfADirectoryComeInPagesWithoutThoseOfTheOrigin() {
+    write("data", "d/deep/data", "other/data");
+    TestCache cache = writable();
+    InodeId deep = cache.inode(second, "d/deep");
+    List<String> names = IntStream.range(0, 300).mapToObj(i -> "n".repeat(250) + i).toList();
+    names.forEach(name -> second.files().makeFile(deep, Name.of(name), 0644, CALLER));
+
+    assertThat(newNames(cache.top)).containsExactly("d");
+    assertThat(newNames(deep)).isEqualTo(names);
+
+    names.forEach(name -> second.files().unlink(deep, Name.of(name)));
+    assertThat(newNames(cache.top)).isEmpty();
   }
 
   @Test

@@ -12,6 +12,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NewNamesPage;
 import io.regionfs.model.NodeId;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -91,6 +92,9 @@ public final class ExtendedAttributes {
 
   public byte[] get(InodeId inode, byte[] name) {
     String text = text(name);
+    if (text.startsWith(NewNamesPage.ATTRIBUTE)) {
+      return new NewNamesAttribute(metadata).get(inode, text);
+    }
     return switch (plain(text)) {
       case FABRIC -> fabric(inode).getBytes(StandardCharsets.UTF_8);
       case HOME -> homes.get(inode);

@@ -73,6 +73,9 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  */
 public final class MetadataClient implements Metadata {
+  /** Half of what an extended attribute holds. */
+  private static final int NEW_NAMES_BYTES = 32 << 10;
+
   private static final int LISTED_BYTES = RpcTransport.MAX_CALL_BYTES / 2;
 
   /** Short, because an older list of nodes can be used while the service does not answer. */
@@ -198,6 +201,18 @@ public final class MetadataClient implements Metadata {
     DirectoryPage page = queries.list(directory, afterCookie);
     page.entries().forEach(entry -> commands.delegated().onFound(directory, entry.inode()));
     return page;
+  }
+
+  @Override
+  public DirectoryPage listNew(InodeId directory, long afterCookie) {
+    ListQuery list =
+        ListQuery.newBuilder()
+            .setDirectory(directory.value())
+            .setAfterCookie(afterCookie)
+            .setMaxBytes(NEW_NAMES_BYTES)
+            .setOnlyNew(true)
+            .build();
+    return Messages.page(ask(Query.newBuilder().setList(list)).getPage());
   }
 
   @Override

@@ -119,7 +119,10 @@ final class Queries {
       return Reply.newBuilder().setPage(unchanged).build();
     }
     ListingPage page = new ListingPage(inodes, list);
-    boolean last = directory.visitAfter(list.getAfterCookie(), page);
+    boolean last =
+        (list.getOnlyNew() && CachedInodes.isCached(directory))
+            ? inodes.newInCaches().after(directory, list.getAfterCookie()).stream().allMatch(page)
+            : directory.visitAfter(list.getAfterCookie(), page);
     return Reply.newBuilder()
         .setPage(
             page.message()

@@ -15,12 +15,14 @@ import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.ExpireNode;
 import io.regionfs.proto.FileType;
+import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.LookupQuery;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.util.List;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.junit.jupiter.api.Test;
 
@@ -106,6 +108,43 @@ class CacheCommandsTest {
   }
 
   @Test
+  void aSnapshotKeepsWhichNamesAreNew() throws Exception {
+    begin();
+    makeWritable();
+    put("old", 0);
+    CacheEntry.Builder directory =
+        CacheEntry.newBuilder().setType(FileType.FILE_TYPE_DIRECTORY).setMode(0755);
+    for (String name : List.of("used", "unused")) {
+      change(ChangeCache.newBuilder().addEntries(directory.setName(Tree.bytes(name))));
+    }
+    long used = find(tree.namespace, "used").getInode();
+    tree.file(used, "deep");
+    tree.file(top, "new");
+
+    for (Namespace names : List.of(tree.namespace, restored())) {
+      assertThat(newNames(names, top)).containsExactly("used", "new");
+      assertThat(newNames(names, used)).containsExactly("deep");
+    }
+  }
+
+  private Namespace restored() throws Exception {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (SnapshotWriter run =
+        new SnapshotWriter(new ReentrantReadWriteLock(), tree.namespace, 100)) {
+      run.writeTo(out);
+    }
+    return SnapshotReader.read(new ByteArrayInputStream(out.toByteArray()));
+  }
+
+  private static List<String> newNames(Namespace names, long directory) {
+    ListQuery.Builder list =
+        ListQuery.newBuilder().setDirectory(directory).setMaxBytes(4096).setOnlyNew(true);
+    return names.query(Query.newBuilder().setList(list).build()).getPage().getEntriesList().stream()
+        .map(entry -> entry.getName().toStringUtf8())
+        .toList();
+  }
+
+  @Test
   void aDirectoryWithFilesBecomesNoCache() {
     tree.file(top, "mine");
     assertThat(errno(begin())).isEqualTo(Errno.ENOTEMPTY);
@@ -144,12 +183,7 @@ class CacheCommandsTest {
     begin();
     put("a", 0);
     tree.rename(ROOT, "cache", ROOT, "data");
-    ByteArrayOutputStream out = new ByteArrayOutputStream();
-    try (SnapshotWriter run =
-        new SnapshotWriter(new ReentrantReadWriteLock(), tree.namespace, 100)) {
-      run.writeTo(out);
-    }
-    Namespace restored = SnapshotReader.read(new ByteArrayInputStream(out.toByteArray()));
+    Namespace restored = restored();
 
     assertThat(restored.fingerprint()).isEqualTo(tree.namespace.fingerprint());
     CacheList caches = restored.query(Query.newBuilder().setCachesAfter(0).build()).getCaches();

@@ -44,6 +44,7 @@ public final class Inodes {
   private final NavigableSet<Long> evicting = new TreeSet<>();
   private final TreeSet<Long> caches = new TreeSet<>();
   private final NavigableSet<Long> withLostStores = new TreeSet<>();
+  private final NewInCaches newInCaches = new NewInCaches();
 
   private final Quotas quotas = new Quotas();
   private final Delegations delegations = new Delegations(quotas.hosts());
@@ -82,6 +83,10 @@ public final class Inodes {
   /** The files with {@link Metadata#LOST_STORES}. Derived from their attributes. */
   public NavigableSet<Long> withLostStores() {
     return withLostStores;
+  }
+
+  public NewInCaches newInCaches() {
+    return newInCaches;
   }
 
   public Delegations delegations() {
@@ -153,9 +158,11 @@ public final class Inodes {
       inode.name = entry;
       inode.namedIn = directory;
     }
+    newInCaches.onNamed(directory, entry, inode);
   }
 
-  private void forgetName(Entry entry) {
+  private void forgetName(Directory directory, Entry entry) {
+    newInCaches.onStruck(directory, entry);
     Inode inode = table.find(entry.inode);
     if (inode != null && inode.name == entry) {
       inode.name = null;
@@ -306,6 +313,7 @@ public final class Inodes {
       boolean small = xattrs.totalBytes() <= MAX_SHARED_BYTES;
       inode.xattrs = small ? sharedXattrs.of(xattrs) : xattrs;
     }
+    newInCaches.onXattrsSet(inode);
     if (EvictionRule.isTop(inode)) {
       evicting.add(inode.id);
     } else if (inode.isDirectory()) {
@@ -333,7 +341,7 @@ public final class Inodes {
   public void strike(Directory directory, Entry entry) {
     mutations.beforeNames(directory);
     mutations.before(directory, entry);
-    forgetName(entry);
+    forgetName(directory, entry);
     exports.struck(directory, entry);
     directory.remove(entry);
   }
@@ -342,7 +350,7 @@ public final class Inodes {
   public void replace(Directory directory, Entry entry, Inode inode) {
     mutations.beforeNames(directory);
     mutations.before(directory, entry);
-    forgetName(entry);
+    forgetName(directory, entry);
     exports.struck(directory, entry);
     entry.inode = inode.id;
     noteName(directory, entry);
