@@ -80,6 +80,12 @@ public record ArchivedFile(
         xattrs, stripes);
   }
 
+  ArchivedFile withNames(String path, @Nullable String earlier) {
+    return new ArchivedFile(
+        path, type, mode, uid, gid, major, minor, link, earlier, size, segments, accessed, modified,
+        xattrs, stripes);
+  }
+
   ArchivedFile withStripes(String other) {
     return new ArchivedFile(
         name, type, mode, uid, gid, major, minor, link, sameAs, size, segments, accessed, modified,

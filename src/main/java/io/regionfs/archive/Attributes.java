@@ -12,7 +12,7 @@ import java.util.Map;
 
 /**
  * Gives loaded files their attributes. The order matters: a new owner clears set-id bits and
- * capabilities, an ACL changes the mode, and everything changes the times.
+ * capabilities, a mode without its ACL may admit further users, and everything changes the times.
  */
 final class Attributes {
   private static final int SET_ID = 06000;
@@ -85,12 +85,11 @@ final class Attributes {
       }
     }
     if (file.type() != FileStat.SYMLINK) {
-      attempt("its mode", failures, () -> FilesAt.setMode(parent, name, mode));
+      int before = failures.size();
+      int allowed = withinGroup(file, mode, parent, name, failures);
       acl(file, ArchivedXattrs.ACCESS_ACL, parent, name, failures);
-      if (file.isDirectory() && file.hasAcl()) {
-        // The ACL has brought the member's mode, but an existing directory keeps its own.
-        attempt("its mode", failures, () -> FilesAt.setMode(parent, name, mode));
-      }
+      int safeMode = failures.size() == before ? allowed : mode & ~Audience.NOT_OWNER;
+      attempt("its mode", failures, () -> FilesAt.setMode(parent, name, safeMode));
       if (file.isDirectory()) {
         acl(file, ArchivedXattrs.DEFAULT_ACL, parent, name, failures);
       }
@@ -100,6 +99,16 @@ final class Attributes {
         failures,
         () -> FilesAt.setTimes(parent, name, file.accessed(), file.modified()));
     return failures;
+  }
+
+  private static int withinGroup(
+      ArchivedFile file, int mode, int parent, String name, List<String> failures) {
+    try {
+      return new Audience(file.gid(), mode).keepGroup(parent, name);
+    } catch (SystemCallException e) {
+      failures.add("its group is not as it was: " + e.getMessage());
+      return mode;
+    }
   }
 
   private void acl(ArchivedFile file, String kind, int parent, String name, List<String> failures) {

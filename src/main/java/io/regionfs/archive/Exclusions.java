@@ -54,9 +54,7 @@ public final class Exclusions {
   }
 
   boolean covers(String name) {
-    return name.startsWith(OWN_PREFIX, name.lastIndexOf('/') + 1)
-        || names.contains(name)
-        || matches(name);
+    return names.contains(name) || matches(name);
   }
 
   public boolean matches(String name) {

@@ -5,7 +5,6 @@ import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
 import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.Iterator;
@@ -13,17 +12,19 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Finds all names below a directory, depth first and sorted, without recursion.
+ * Finds all names below a directory, depth first and sorted, without recursion. Of {@link Caches}
+ * it finds only the new files.
  *
  * @param root the directory; the caller closes it
- * @param caches those that it has warned of, because it may come across them again
+ * @param withOrigins whether it finds the origins' files in writable caches too
+ * @param caches the directories of caches that it has met, so that it warns once of each cache
  */
-public record NameFinder(int root, Exclusions excluded, Progress progress, Set<String> caches) {
+public record NameFinder(
+    int root, Exclusions excluded, Progress progress, boolean withOrigins, Set<String> caches) {
   public NameFinder(int root, Exclusions excluded, Progress progress) {
-    this(root, excluded, progress, ConcurrentHashMap.newKeySet());
+    this(root, excluded, progress, false, ConcurrentHashMap.newKeySet());
   }
 
   /** Gets the path of each file, that of a directory before those of its contents. */
@@ -66,8 +67,13 @@ public record NameFinder(int root, Exclusions excluded, Progress progress, Set<S
           continue;
         }
         boolean directory = isDirectory(name, entry);
-        if (directory && isCache(name)) {
-          warnOfCache(name);
+        if (directory && name.startsWith(Exclusions.OWN_PREFIX, name.lastIndexOf('/') + 1)) {
+          continue;
+        }
+        if (directory && isReadOnlyCache(name)) {
+          if (caches.add(name)) {
+            progress.warning(name, "it " + Caches.LEFT_OUT);
+          }
           continue;
         }
         receiver.found(name);
@@ -83,7 +89,11 @@ public record NameFinder(int root, Exclusions excluded, Progress progress, Set<S
       int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
       int descriptor = FilesAt.open(at.directory(), at.path(), flags, 0);
       try {
-        List<FilesAt.Entry> entries = FilesAt.list(descriptor);
+        Caches.Listing listing = withOrigins ? Caches.listAll(descriptor) : Caches.list(descriptor);
+        if (listing.onlyNew()) {
+          warnOfOrigin(directory);
+        }
+        List<FilesAt.Entry> entries = listing.entries();
         entries.sort(Comparator.comparing(FilesAt.Entry::name));
         return entries;
       } finally {
@@ -101,31 +111,18 @@ public record NameFinder(int root, Exclusions excluded, Progress progress, Set<S
     }
   }
 
-  /** Its origin has the files, which may be more than all hosts can hold. */
-  private boolean isCache(String name) {
-    return attribute(name, "regionfs.cache") != null;
-  }
-
-  private void warnOfCache(String name) {
-    if (caches.add(name)) {
-      progress.warning(
-          name,
-          isWritableCache(name)
-              ? "it is a cache, and is left out, also the files that programs have made in it:"
-                  + " copy those elsewhere to keep them"
-              : "it is a cache, and is left out: 'regionfs cache add' makes it again");
+  private void warnOfOrigin(String directory) {
+    if (caches.add(directory)
+        && (directory.isEmpty() || !caches.contains(FileNames.parent(directory)))) {
+      progress.warning(directory, "it " + Caches.ONLY_NEW_FILES);
     }
   }
 
-  private boolean isWritableCache(String name) {
-    return Arrays.equals(attribute(name, "regionfs.writable"), new byte[] {'1'});
-  }
-
-  private byte @Nullable [] attribute(String name, String attribute) {
+  private boolean isReadOnlyCache(String name) {
     try (DeepPath at = DeepPath.of(root, name)) {
-      return FilesAt.xattr(at.directory(), at.path(), attribute);
+      return Caches.isReadOnlyCache(at.directory(), at.path());
     } catch (SystemCallException e) {
-      return null; // reading it fails, too, and is noted then
+      return false; // reading it fails, too, and is noted then
     }
   }
 

@@ -24,6 +24,8 @@ import org.jspecify.annotations.Nullable;
 public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
     implements AutoCloseable {
 
+  static final String CHANGED = "it was changed while it was saved";
+
   private static final int PERMISSIONS = 07777;
   private static final int FLAGS = LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW;
 
@@ -212,7 +214,7 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
     try {
       FileStat now = FilesAt.stat(descriptor, "");
       boolean same = now.size() == stat.size() && now.modified().equals(stat.modified());
-      return same ? null : "it was changed while it was saved";
+      return same ? null : CHANGED;
     } catch (SystemCallException e) {
       return e.getMessage();
     }

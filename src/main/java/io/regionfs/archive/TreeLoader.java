@@ -39,6 +39,7 @@ public final class TreeLoader implements AutoCloseable {
   private final Progress progress;
   private final Attributes attributes = new Attributes();
   private final LoadedPlacement placement;
+  private final OriginNames origins;
 
   /** The last member of each directory, by path. A directory sorts before all that is below it. */
   private final NavigableMap<String, ArchivedFile> directories = new TreeMap<>();
@@ -78,6 +79,7 @@ public final class TreeLoader implements AutoCloseable {
     this.overwrite = overwrite;
     this.progress = progress;
     this.placement = new LoadedPlacement(root);
+    this.origins = new OriginNames(root, progress);
     attributes.noteExisting(root, ".");
   }
 
@@ -120,7 +122,9 @@ public final class TreeLoader implements AutoCloseable {
     try {
       List<String> names = FileNames.of(path);
       Integer parent = parentIfThere(names);
-      return parent != null && FilesAt.statIfThere(parent, last(names)) != null;
+      return parent != null
+          && FilesAt.statIfThere(parent, last(names)) != null
+          && !Caches.isOfOrigin(parent, last(names));
     } catch (IOException | IllegalArgumentException e) {
       return false; // it will not be loaded
     }
@@ -174,7 +178,7 @@ public final class TreeLoader implements AutoCloseable {
           preparation.run();
         }
         try {
-          load(file, files);
+          load(origins.placed(file), files);
         } catch (SystemCallException e) {
           if (e.errno() == Errno.ENOSPC.code() || e.errno() == Errno.EDQUOT.code()) {
             throw e;
@@ -195,6 +199,9 @@ public final class TreeLoader implements AutoCloseable {
   /** Empty if that fails. The file is then loaded in its turn, which reports the reason. */
   public Optional<Reservation> reserve(ArchivedFile file) {
     try {
+      if (!origins.placed(file).name().equals(file.name())) {
+        return Optional.empty();
+      }
       List<String> names = FileNames.of(file.name());
       int parent = parent(names);
       int directory = directoryFor(file, parent, names);
@@ -344,6 +351,10 @@ public final class TreeLoader implements AutoCloseable {
     String name = last(names);
     String path = String.join("/", names);
     FileStat old = FilesAt.statIfThere(parent, name);
+    if (old != null && old.isDirectory() && origins.takeIfOfOrigin(path, parent, name)) {
+      progress.file(!path.isEmpty());
+      return;
+    }
     if (old != null && !old.isDirectory()) {
       if (!mayReplace(path)) {
         throw new IllegalArgumentException("a file of this name is there");

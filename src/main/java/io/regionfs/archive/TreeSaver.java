@@ -12,8 +12,10 @@ import java.nio.channels.FileChannel;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ExecutionException;
@@ -22,6 +24,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +35,8 @@ import org.slf4j.LoggerFactory;
  * that each file waits for other hosts does not add up.
  */
 public final class TreeSaver implements AutoCloseable {
+  private static final String SOCKET = "it is a socket, which only its program can make again";
+
   private static final Logger LOG = LoggerFactory.getLogger(TreeSaver.class);
   private static final int READERS = 16;
 
@@ -46,6 +51,7 @@ public final class TreeSaver implements AutoCloseable {
   private static final long FINDER_CHECK_MILLIS = 100;
 
   private final int root;
+  private final boolean isInCache;
   private final Progress progress;
   private final ExecutorService readers =
       Executors.newFixedThreadPool(READERS, DaemonThreads.numbered("regionfs-save"));
@@ -65,8 +71,13 @@ public final class TreeSaver implements AutoCloseable {
    */
   private record Found(String name, @Nullable Future<Start> file) {}
 
-  /** A file with its first bytes, which show whether it can be read at all. */
-  private record Start(SavedFile file, ByteBuffer first, boolean lacksStores) {}
+  /**
+   * A file with its first bytes, which show whether it can be read at all.
+   *
+   * @param version before the file was opened: see {@link MountAttributes#version}
+   */
+  private record Start(
+      SavedFile file, ByteBuffer first, @Nullable String version, boolean lacksStores) {}
 
   /**
    * @param directory its path
@@ -74,6 +85,7 @@ public final class TreeSaver implements AutoCloseable {
   public TreeSaver(String directory, Progress progress) throws IOException {
     this.root = FilesAt.openDirectory(directory);
     this.progress = progress;
+    this.isInCache = Caches.isInCache(root);
   }
 
   /**
@@ -103,11 +115,25 @@ public final class TreeSaver implements AutoCloseable {
     writer.finish();
   }
 
+  /** Whether the archive has all bytes. A socket has none. */
+  public boolean hasSavedAllBytes() {
+    return progress.problems().stream().allMatch(problem -> problem.reason().equals(SOCKET));
+  }
+
   // ---- finding and reading ahead
 
+  /** Looks twice: a program may move a file into a directory that has been listed already. */
   private @Nullable Void find() throws InterruptedException {
-    new NameFinder(root, Exclusions.NONE, progress)
-        .findAll(name -> found.put(new Found(name, readers.submit(() -> start(name)))));
+    Set<String> known = new HashSet<>();
+    for (Progress notes : List.of(progress, new Progress())) {
+      new NameFinder(root, Exclusions.NONE, notes, isInCache, new HashSet<>())
+          .findAll(
+              name -> {
+                if (known.add(name)) {
+                  found.put(new Found(name, readers.submit(() -> start(name))));
+                }
+              });
+    }
     found.put(new Found("", null));
     return null;
   }
@@ -131,14 +157,23 @@ public final class TreeSaver implements AutoCloseable {
 
   @SuppressWarnings("MustBeClosedChecker") // closed when it is in the archive
   private Start start(String name) throws SystemCallException {
+    String version = name.isEmpty() ? null : versionOf(name);
     SavedFile file = SavedFile.open(root, name);
     try {
       boolean lacksStores =
           expectsLostStores && file.stat().isFile() && LostStores.isMarked(file.descriptor());
-      return new Start(file, ByteBuffer.wrap(first(file)), lacksStores);
+      return new Start(file, ByteBuffer.wrap(first(file)), version, lacksStores);
     } catch (SystemCallException | RuntimeException e) {
       file.close();
       throw e;
+    }
+  }
+
+  private @Nullable String versionOf(String name) {
+    try {
+      return MountAttributes.version(root, name);
+    } catch (SystemCallException e) {
+      return null; // opening it fails, too, and says why
     }
   }
 
@@ -168,11 +203,11 @@ public final class TreeSaver implements AutoCloseable {
       FileIdentity identity = FileIdentity.of(file.stat());
       String earlier = linked.get(identity);
       if (file.stat().type() == FileStat.SOCKET) {
-        progress.problem(name, "it is a socket, which only its program can make again");
+        progress.problem(name, SOCKET);
       } else if (start.lacksStores) {
         progress.problem(name, "it is missing: " + LostStores.REASON);
       } else if (earlier == null) {
-        write(file, start.first, writer);
+        write(start, writer);
         if (file.stat().links() > 1 && !file.stat().isDirectory()) {
           linked.put(identity, name);
         }
@@ -184,18 +219,19 @@ public final class TreeSaver implements AutoCloseable {
     }
   }
 
-  private void write(SavedFile file, ByteBuffer first, TarWriter writer)
-      throws IOException, InterruptedException {
+  private void write(Start read, TarWriter writer) throws IOException, InterruptedException {
+    SavedFile file = read.file;
     String name = file.described().name();
     long start = writer.position();
     writer.begin(striped.mark(file.described()));
-    String failure = writeBytes(file, first, writer);
+    CRC32C written = new CRC32C();
+    String failure = writeBytes(file, read.first, writer, written);
     if (failure != null && writer.cutAt(start)) {
       progress.problem(name, "it is missing: " + failure);
       return;
     }
     long missing = writer.end();
-    String change = file.descriptor() < 0 ? null : file.change();
+    String change = file.descriptor() < 0 ? null : change(read, written);
     if (failure != null || missing > 0) {
       String reason = failure == null ? "it became shorter while it was saved" : failure;
       progress.problem(name, "its last " + missing + " bytes are zeros in the archive: " + reason);
@@ -205,11 +241,37 @@ public final class TreeSaver implements AutoCloseable {
     progress.file(!name.isEmpty());
   }
 
+  /** Why the archive may not have the file as it was at one moment; null: it has. */
+  private static @Nullable String change(Start read, CRC32C written) {
+    String change = read.file.change();
+    if (change != null || read.version == null) {
+      return change;
+    }
+    try {
+      boolean isSame =
+          (!read.version.isEmpty() && read.file.hasVersion(read.version))
+              || checksum(read.file) == written.getValue();
+      return isSame ? null : SavedFile.CHANGED;
+    } catch (SystemCallException e) {
+      return e.getMessage();
+    }
+  }
+
+  private static long checksum(SavedFile file) throws SystemCallException {
+    CRC32C sum = new CRC32C();
+    for (Segment part : parts(file.described().segments(), 0)) {
+      sum.update(file.read(part.offset(), (int) part.length()));
+    }
+    return sum.getValue();
+  }
+
   /** Returns why the rest could not be read; null if all is written that there was. */
-  private @Nullable String writeBytes(SavedFile file, ByteBuffer first, TarWriter writer)
+  private @Nullable String writeBytes(
+      SavedFile file, ByteBuffer first, TarWriter writer, CRC32C written)
       throws IOException, InterruptedException {
     Deque<Segment> parts = parts(file.described().segments(), first.remaining());
     progress.bytes(first.remaining());
+    written.update(first.duplicate());
     writer.write(first);
     Deque<Future<byte[]>> reading = new ArrayDeque<>();
     Deque<Segment> read = new ArrayDeque<>();
@@ -226,6 +288,7 @@ public final class TreeSaver implements AutoCloseable {
         awaitAll(reading);
         return reason(e);
       }
+      written.update(bytes);
       writer.write(ByteBuffer.wrap(bytes));
       progress.bytes(bytes.length);
       if (bytes.length < read.remove().length()) {

@@ -11,8 +11,8 @@ import java.util.List;
  * A cache has no ACLs. So group and others lose each bit of the mode that the origin's ACL denies
  * to any of them.
  */
-final class Acls {
-  static final String POSIX = "system.posix_acl_access";
+public final class Acls {
+  public static final String POSIX = "system.posix_acl_access";
   static final String NFS4 = "system.nfs4_acl";
 
   // Source: linux/posix_acl_xattr.h
@@ -31,7 +31,7 @@ final class Acls {
   private Acls() {}
 
   /** The group bits of the mode are the ACL's mask. */
-  static int withinPosix(int mode, byte[] acl) {
+  public static int withinPosix(int mode, byte[] acl) {
     ByteBuffer entries = ByteBuffer.wrap(acl).order(ByteOrder.LITTLE_ENDIAN);
     int mask = mode >> 3 & 7;
     int group = mask;

@@ -3,6 +3,7 @@ package io.regionfs.persist;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.archive.Caches;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.DurableFiles;
@@ -20,8 +21,8 @@ import java.util.Optional;
  * Extended attributes of a directory that say which generations it has written or loaded. Only such
  * a directory may continue a target. Each value begins with the directory's inode number, so that
  * it does not count on a copy. Only its owner can mark a sticky directory, so other users mark a
- * hidden subdirectory. A filesystem without attributes, such as NFS 3, remembers nothing: there a
- * directory continues only what the same process has written.
+ * hidden subdirectory, as all do in a writable cache. A filesystem without attributes, such as NFS
+ * 3, remembers nothing: there a directory continues only what the same process has written.
  */
 final class Lineage implements AutoCloseable {
   private static final String PREFIX = "user.regionfs-persist.";
@@ -58,14 +59,17 @@ final class Lineage implements AutoCloseable {
   private String marked() throws SystemCallException {
     FileStat stat = FilesAt.stat(directory, "");
     int user = LibC.INSTANCE.getuid();
-    if ((stat.mode() & STICKY) == 0 || user == 0 || user == stat.uid()) {
+    String name = Exclusions.OWN_PREFIX + Integer.toUnsignedString(user);
+    boolean isOthers = (stat.mode() & STICKY) != 0 && user != 0 && user != stat.uid();
+    if (!isOthers && !Caches.isOfOrigin(directory, ".")) {
       return ".";
     }
-    String name = Exclusions.OWN_PREFIX + Integer.toUnsignedString(user);
     try {
       FilesAt.makeDirectory(directory, name, 0700);
     } catch (SystemCallException e) {
-      if (e.errno() != Errno.EEXIST.code()) {
+      if (!isOthers && e.errno() != Errno.EEXIST.code()) {
+        return "."; // a read-only cache, which refuses the mark too
+      } else if (e.errno() != Errno.EEXIST.code()) {
         throw e;
       }
     }
@@ -170,7 +174,7 @@ final class Lineage implements AutoCloseable {
 
   private IOException unmarked(SystemCallException cause) {
     return new IOException(
-        "cannot set an extended attribute on %s: %s: use a writable directory in RegionFS, outside of its caches"
+        "cannot set an extended attribute on %s: %s: use a writable directory in RegionFS, outside of its read-only caches"
             .formatted(path, cause.getMessage()),
         cause);
   }

@@ -33,6 +33,7 @@ public final class StageOut {
   public static final String DELETE_OPTION = "--stage-out-delete";
 
   private static final int MOST_NAMED = 10;
+  private static final int MOST_FAILURES = 100;
 
   private final Staging staging;
   private final Agents agents;
@@ -136,10 +137,15 @@ public final class StageOut {
   /** What cannot be listed does not keep the rest from being saved. */
   private AgentCall.Tree list() throws InterruptedException {
     AgentCall.Tree tree = staging.list(source);
-    if (!tree.failure().isEmpty()) {
-      failures.add(tree.failure());
-    }
+    addFailures(tree.failures());
     return tree;
+  }
+
+  private void addFailures(List<String> more) {
+    more.stream().limit(MOST_FAILURES).forEach(failures::add);
+    if (more.size() > MOST_FAILURES) {
+      failures.add("the same for " + Counts.files(more.size() - MOST_FAILURES) + " more");
+    }
   }
 
   private void checkWriters(List<String> mounted) throws InterruptedException {
@@ -169,13 +175,6 @@ public final class StageOut {
   }
 
   private void copy(AgentCall.Tree tree) throws InterruptedException {
-    for (String cache : tree.caches()) {
-      String rest =
-          tree.writableCaches().contains(cache)
-              ? ", also the files that programs have made in it"
-              : ": its origin has the files";
-      agents.reporter().say(cache + " is a cache, and is left out" + rest);
-    }
     say(tree.remarks());
     List<AgentCall.Item> files = select(Journals.join(tree.files()), tree, false);
     Set<String> changed =
@@ -183,14 +182,18 @@ public final class StageOut {
             .map(item -> item.names().get(0))
             .collect(Collectors.toCollection(HashSet::new));
     String first = staging.hosts().get(0);
+    List<String> needed = needed(tree, files, changed);
+    List<String> withTop = Stream.concat(Stream.of("."), needed.stream()).toList();
+    AgentCall.Copy existing = request(TreeCopy.together(withTop), true, tree, List.of());
+    sayRemarks(each("making directories", List.of(first), AgentCall.NARROW, host -> existing));
     AgentCall.Prepared prepared =
         agents.one(
             "making directories",
             first,
             AgentCall.PREPARE,
-            new AgentCall.Prepare("" + staging.outside(), needed(tree, files, changed)));
+            new AgentCall.Prepare("" + staging.outside(), needed));
     say(prepared.remarks());
-    prepared.failures().stream().limit(MOST_NAMED).forEach(failures::add);
+    addFailures(prepared.failures());
     changed.addAll(prepared.made());
 
     String amount = Staging.amount(files, changed.size());
@@ -199,11 +202,12 @@ public final class StageOut {
     AgentCall.Restore modes = new AgentCall.Restore("" + staging.outside(), prepared.unlocked());
     each("copying directories", List.of(first), AgentCall.RESTORE, host -> modes);
     // Last, for their times and for those that are read-only.
-    if (prepared.failures().isEmpty()) {
-      List<String> names = tree.directories().stream().filter(changed::contains).toList();
-      AgentCall.Copy request = request(TreeCopy.together(names), true, tree, List.of());
-      sayRemarks(each("copying directories", List.of(first), AgentCall.COPY, host -> request));
-    }
+    List<String> names = tree.directories().stream().filter(changed::contains).toList();
+    var last =
+        new AgentCall.Directories(
+            request(TreeCopy.together(names), true, tree, List.of()), prepared.made());
+    sayRemarks(
+        each("copying directories", List.of(first), AgentCall.FINISH_DIRECTORIES, host -> last));
     if (failures.isEmpty()) {
       staging.sayCopied(amount, from, "" + staging.outside());
       sayUnchanged(unchanged(tree, files));
@@ -238,7 +242,7 @@ public final class StageOut {
             ? "kept %s that the job no longer has, because of changes outside or eviction: %s"
             : "kept %s that the job has removed: %s. " + DELETE_OPTION + " removes such files",
         removed.kept());
-    removed.failures().stream().limit(MOST_NAMED).forEach(failures::add);
+    addFailures(removed.failures());
   }
 
   private void sayFiles(String format, List<String> names) {
@@ -311,7 +315,8 @@ public final class StageOut {
             .filter(tree.links()::containsKey)
             .collect(Collectors.toMap(name -> name, tree.links()::get));
     var versions = input.versionsOf(Stream.concat(namesOf(items), journals.stream()));
-    AgentCall.Input known = new AgentCall.Input(versions, toSource, links, journals);
+    AgentCall.Input known =
+        new AgentCall.Input(versions, toSource, links, journals, source.mountPoint());
     return new AgentCall.Copy(from, "" + staging.outside(), items, true, directories, known);
   }
 

@@ -102,13 +102,18 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
     String from = outside.toString();
     String to = plan.mountPoint();
     AgentCall.Tree tree = list(AgentCall.Source.outside(from));
-    if (!tree.failure().isEmpty()) {
-      throw new CommandException(tree.failure());
+    if (!tree.failures().isEmpty()) {
+      throw new CommandException(tree.failures().get(0));
     }
+    AgentCall.Input none = AgentCall.Input.NONE;
+    var top = new AgentCall.Copy(from, to, TreeCopy.items(List.of(".")), false, true, none);
+    agents
+        .one("looking at the mount", hosts.get(0), AgentCall.NARROW, top)
+        .remarks()
+        .forEach(agents.reporter()::say);
     List<List<AgentCall.Item>> shares = TreeCopy.shares(tree.files(), hosts.size());
     Function<String, List<AgentCall.Item>> share = host -> shares.get(hosts.indexOf(host));
     String amount = amount(tree.files(), tree.directories().size());
-    AgentCall.Input none = AgentCall.Input.NONE;
     Set<String> vanished = new TreeSet<>(tree.vanished());
     Consumer<Map<String, AgentCall.Copied>> note =
         replies -> {

@@ -84,6 +84,12 @@ class SaveIT {
       assertThat(cluster.shell.run("tar", "-tf", rest).succeeded().out())
           .contains("kept")
           .doesNotContain("lost");
+
+      byte[] whole = Files.readAllBytes(archive);
+      Shell.Result beside = cluster.regionfs("save", "--overwrite", one, archive);
+      assertThat(beside.exit()).isEqualTo(1);
+      assertThat(beside.err()).contains("stays as it was", archive + ".regionfs-incomplete");
+      assertThat(archive).hasBinaryContent(whole);
     }
     try (ClusterFixture cluster = new ClusterFixture(2)) {
       Path two = cluster.mnt(2);

@@ -147,9 +147,10 @@ class CacheRuleIT {
         """;
     Shell.Result done = onHost(cluster, job).succeeded();
     assertThat(done.out())
-        .contains("2 files sealed", "is an ordinary directory now")
+        .contains(
+            "2 files sealed", "set/train/index\nset/train/more/", "is an ordinary directory now")
         .endsWith("\n./set/train/index\n./set/train/more/deep/x\n5\n");
-    assertThat(done.err()).contains("also the files that programs have made in it");
+    assertThat(done.err()).contains("only the files that programs have made in it");
     assertThat(cluster.directory.resolve("set/train").toFile().list()).containsExactly("a");
   }
 

@@ -33,7 +33,7 @@ class RunCacheIT {
   }
 
   @Test
-  void aStageOutCopiesTheNewFilesOfACacheThatLinksLeadTo() throws Exception {
+  void aStageOutCopiesTheNewFilesOfACacheAndKeepsLinksToThem() throws Exception {
     String script =
         """
         mkdir -p a/d; echo one >a/d/f
@@ -43,9 +43,8 @@ class RunCacheIT {
         cd out/ck; ls; cat near far/x; readlink old""";
     try (SshHosts hosts = new SshHosts(1)) {
       Shell.Result result = hosts.on("gpu01", script).succeeded();
-      assertThat(result.out()).isEqualTo("far\nnear\nold\nindex\ndeep\n/tmp/m/ck/in/d/f\n");
-      assertThat(result.err())
-          .contains("new files in /tmp/m/ck/in never reach the origin", "old stays a link");
+      assertThat(result.out()).isEqualTo("far\nin\nnear\nold\nindex\ndeep\n/tmp/m/ck/in/d/f\n");
+      assertThat(result.err()).contains("/tmp/m/ck/in shows an origin", "old stays a link");
     }
   }
 

@@ -86,9 +86,10 @@ class UpIT {
           .contains(
               "copied 28 files",
               "on 4 hosts",
-              "cache is a cache, and is left out, also the files that programs");
+              "cache shows an origin, so only the files that programs");
       assertThat(hosts.traces()).isEmpty();
-      String list = "find . -mindepth 1 ! -name 1 -printf '%p %y %m %n %T@\\n' | sort";
+      String list =
+          "find . -mindepth 1 ! -name 1 ! -name cache -printf '%p %y %m %n %T@\\n' | sort";
       assertThat(hosts.on("login", "cd out; " + list).out())
           .isEqualTo(hosts.on("login", "cd in; " + list).out());
       hosts

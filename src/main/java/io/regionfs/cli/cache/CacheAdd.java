@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +31,28 @@ record CacheAdd(
    * @param keepLinks whether the user has asked for the links that lead out of the origin
    */
   int ofDirectory(Path origin, @Nullable Long user, boolean keepLinks) throws IOException {
+    return amongEarlierFiles(() -> addDirectory(origin, user, keepLinks));
+  }
+
+  int ofBucket(BucketAddress address, BucketOptions options) throws IOException {
+    return amongEarlierFiles(() -> addBucket(address, options));
+  }
+
+  private interface Adding {
+    int run() throws IOException;
+  }
+
+  private int amongEarlierFiles(Adding adding) throws IOException {
+    Optional<EarlierFiles> earlier =
+        writable ? EarlierFiles.moveOutOf(directory, importer.err()) : Optional.empty();
+    try {
+      return adding.run();
+    } finally {
+      earlier.ifPresent(EarlierFiles::moveBack);
+    }
+  }
+
+  private int addDirectory(Path origin, @Nullable Long user, boolean keepLinks) throws IOException {
     Long originInode = (Long) Files.getAttribute(origin, "unix:ino");
     Path inMount = Files.exists(directory) ? directory : directory.toAbsolutePath().getParent();
     boolean keeps =
@@ -84,7 +107,7 @@ record CacheAdd(
                 : Program.command("cache", "add", whole, directory));
   }
 
-  int ofBucket(BucketAddress address, BucketOptions options) throws IOException {
+  private int addBucket(BucketAddress address, BucketOptions options) throws IOException {
     BucketOptions.Access access = options.resolve();
     AccessKeys keys = access.keys().current();
     var bucket = new CacheMessages.BucketAccess(access.endpoint(), keys, access.anyRegion());
@@ -120,12 +143,6 @@ record CacheAdd(
       cache.addOptions(excluded, writable, immutable);
     } catch (CommandException e) {
       throw undo(cache, String.valueOf(e.getMessage()));
-    }
-    if (writable) {
-      warn(
-          TerminalText.escape(
-              "new files in %s never reach the origin, and save, persist and a stage-out leave them out: copy those that you need elsewhere"
-                  .formatted(directory)));
     }
     return cache;
   }

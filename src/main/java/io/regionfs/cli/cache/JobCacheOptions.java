@@ -35,7 +35,8 @@ public final class JobCacheOptions {
 
   @Option(
       names = "--cache-writable",
-      description = "Let the command make files in the caches. They never reach the origins.")
+      description =
+          "Let the command make files in the caches. They never reach the origins, but --persist and --stage-out copy them.")
   private boolean writable;
 
   @Option(
@@ -102,8 +103,9 @@ public final class JobCacheOptions {
             "--cache takes a directory in %s and an origin, such as inputs=/nfs/datasets/imagenet"
                 .formatted(mountPoint));
       }
-      for (Path other : Stream.concat(persisted.stream(), origins.keySet().stream()).toList()) {
-        if (other.startsWith(directory) || directory.startsWith(other)) {
+      Stream<Path> apart = writable ? Stream.of() : persisted.stream();
+      for (Path other : Stream.concat(apart, origins.keySet().stream()).toList()) {
+        if (overlap(directory, other)) {
           throw new IllegalArgumentException(
               "--cache %s overlaps %s of %s: give it a directory of its own"
                   .formatted(pair, other, origins.containsKey(other) ? "--cache" : "--persist"));
@@ -112,6 +114,10 @@ public final class JobCacheOptions {
       origins.put(directory, origin(parts[1], mountPoint));
     }
     return origins;
+  }
+
+  static boolean overlap(Path one, Path other) {
+    return one.startsWith(other) || other.startsWith(one);
   }
 
   private static String origin(String text, String mountPoint) throws IOException {

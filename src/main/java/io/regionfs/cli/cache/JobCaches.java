@@ -23,6 +23,7 @@ import picocli.CommandLine.Model.CommandSpec;
 public final class JobCaches implements AutoCloseable {
   private final JobCacheOptions options;
   private final Map<Path, String> origins;
+  private final boolean overlapsPersisted;
   private final List<Future<?>> imports = new ArrayList<>();
 
   /**
@@ -34,6 +35,17 @@ public final class JobCaches implements AutoCloseable {
       throws IOException {
     this.options = options;
     this.origins = options.plan(mountPoint, persisted);
+    this.overlapsPersisted =
+        origins.keySet().stream()
+            .anyMatch(
+                cache -> persisted.stream().anyMatch(one -> JobCacheOptions.overlap(cache, one)));
+  }
+
+  /** Waits for the imports if checkpoints are to be loaded into a cache. */
+  public void awaitImportsBeforeLoad() throws InterruptedException {
+    if (overlapsPersisted) {
+      awaitImports();
+    }
   }
 
   public boolean isEmpty() {

@@ -70,16 +70,28 @@ final class ArchiveFile implements AutoCloseable {
     return channel;
   }
 
+  /** The name that was asked for, without symbolic links. */
+  Path target() {
+    return target;
+  }
+
   /** Where the bytes are until the archive is complete. */
   Path part() {
     return part;
   }
 
-  /** Gives the archive its name. */
-  void complete() throws IOException {
+  /**
+   * Gives the archive its name, and returns that. One that lacks files replaces no earlier archive,
+   * which may be their only copy.
+   */
+  Path complete(boolean isWhole) throws IOException {
     channel.force(true);
+    Path name =
+        (overwrite && !isWhole && Files.exists(target))
+            ? target.resolveSibling(target.getFileName() + ".regionfs-incomplete")
+            : target;
     if (overwrite) {
-      Files.move(part, target, StandardCopyOption.ATOMIC_MOVE);
+      Files.move(part, name, StandardCopyOption.ATOMIC_MOVE);
     } else {
       Files.move(part, target); // fails if somebody has made such a file meanwhile
     }
@@ -87,6 +99,7 @@ final class ArchiveFile implements AutoCloseable {
         FileChannel.open(target.resolveSibling(""), StandardOpenOption.READ)) {
       directory.force(true);
     }
+    return name;
   }
 
   private synchronized void remove() {

@@ -40,7 +40,9 @@ import picocli.CommandLine.Spec;
 public final class SaveCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
-  @Option(names = "--overwrite", description = "Replace ARCHIVE if it exists.")
+  @Option(
+      names = "--overwrite",
+      description = "Replace ARCHIVE if it exists, unless files are missing or incomplete.")
   private boolean overwrite;
 
   @Option(names = "--json", description = "Print one JSON object.")
@@ -68,9 +70,13 @@ public final class SaveCommand implements Callable<Integer> {
     try (ArchiveReport report = new ArchiveReport(progress, err, json)) {
       try (TreeSaver saver = new TreeSaver(NativeText.of(directory), progress)) {
         if (piped) {
-          saver.save(new FileOutputStream(FileDescriptor.out).getChannel(), null);
+          FileChannel out = new FileOutputStream(FileDescriptor.out).getChannel();
+          saver.save(out, null);
+          if (Files.isRegularFile(Path.of("/dev/stdout"))) {
+            out.force(true); // NFS reports a full disk only now
+          }
         } else {
-          save(saver);
+          save(saver, progress);
         }
       } catch (IOException e) {
         report.printProblems();
@@ -82,7 +88,7 @@ public final class SaveCommand implements Callable<Integer> {
     return ExitCodes.DONE;
   }
 
-  private void save(TreeSaver saver) throws IOException {
+  private void save(TreeSaver saver, Progress progress) throws IOException {
     if (Files.exists(archive) && !Files.isRegularFile(archive) && !Files.isDirectory(archive)) {
       try (FileChannel device = FileChannel.open(archive, StandardOpenOption.WRITE)) {
         saver.save(device, null); // a tape or a pipe
@@ -91,7 +97,13 @@ public final class SaveCommand implements Callable<Integer> {
     }
     try (ArchiveFile file = ArchiveFile.create(archive, overwrite)) {
       saver.save(file.channel(), NativeText.of(file.part()));
-      file.complete();
+      Path written = file.complete(saver.hasSavedAllBytes());
+      if (!written.equals(file.target())) {
+        progress.warning(
+            NativeText.of(archive),
+            "it stays as it was, because files are missing or incomplete: the new archive is "
+                + written);
+      }
     }
   }
 }

@@ -1,7 +1,7 @@
 package io.regionfs.cli.up;
 
+import io.regionfs.archive.Caches;
 import io.regionfs.archive.Exclusions;
-import io.regionfs.meta.Metadata;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.FileStat;
@@ -19,8 +19,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 
 /**
- * The regular files at or below a path of the mount, without caches and the directories of persist.
- * What cannot be read is left out.
+ * The regular files at or below a path of the mount, without origins' files and the directories of
+ * persist. What cannot be read is left out.
  *
  * @param bytes without holes
  * @param largest the path of the largest file; empty if there is none
@@ -63,13 +63,13 @@ record FileCount(long files, long bytes, String largest, boolean complete) {
     return of(NativeText.of(path), counts, stops);
   }
 
-  /** The paths of a directory's entries. A cache has none. */
+  /** The paths of a directory's entries. A cache has only its new ones. */
   static List<String> entries(String path) throws SystemCallException {
     int directory = FilesAt.openDirectory(path);
     try {
-      return FilesAt.xattr(directory, ".", Metadata.CACHE) != null
+      return Caches.isReadOnlyCache(directory, ".")
           ? List.of()
-          : FilesAt.list(directory).stream()
+          : Caches.list(directory).entries().stream()
               .filter(entry -> !entry.name().startsWith(Exclusions.OWN_PREFIX))
               .map(entry -> path + "/" + entry.name())
               .toList();

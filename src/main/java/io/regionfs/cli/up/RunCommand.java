@@ -266,6 +266,7 @@ public final class RunCommand implements Callable<Integer> {
     ClusterPlan plan = cluster.plan();
     AtomicBoolean running = new AtomicBoolean(true);
     agents.watchHosts(running::get);
+    caches.awaitImportsBeforeLoad();
     persisted.start(agents, cluster.hosts());
     caches.awaitImports();
     UnsavedFiles unsaved =

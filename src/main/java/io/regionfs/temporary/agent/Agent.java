@@ -179,6 +179,9 @@ public final class Agent {
     answer(AgentCall.STRAYS, none -> new AgentCall.Text(mount().strays()));
     perform(AgentCall.FREEZE, none -> share().freeze());
     answer(AgentCall.SELECT, request -> whileMounted(changes::select, request));
+    answer(AgentCall.NARROW, request -> whileMounted(copier::narrow, request));
+    answer(
+        AgentCall.FINISH_DIRECTORIES, request -> whileMounted(copier::finishDirectories, request));
     answer(
         AgentCall.PREPARE,
         request ->

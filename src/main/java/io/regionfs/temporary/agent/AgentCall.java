@@ -187,6 +187,14 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Copy, Selected> SELECT =
       new AgentCall<>("select", Copy.class, Selected.class, LONG);
 
+  /** See {@link TargetRights#narrow}. The items are directories, parents first. */
+  public static final AgentCall<Copy, Copied> NARROW =
+      new AgentCall<>("narrow", Copy.class, Copied.class, LONG);
+
+  /** See {@link DirectoryAttributes}. */
+  public static final AgentCall<Directories, Copied> FINISH_DIRECTORIES =
+      new AgentCall<>("finish-directories", Directories.class, Copied.class, LONG);
+
   /** See {@link TargetTree#prepare}. */
   public static final AgentCall<Prepare, Prepared> PREPARE =
       new AgentCall<>("prepare", Prepare.class, Prepared.class, LONG);
@@ -365,7 +373,7 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * Asks for a tree.
    *
    * @param mountPoint empty unless the tree is the cluster's. Lost files are then left out, and so
-   *     are caches, whose origins have the files
+   *     are the origins' files in caches
    * @param origin empty unless the tree is copied back to this directory, from which it came
    */
   public record Source(String directory, String mountPoint, String origin) {
@@ -381,19 +389,15 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /**
    * All below a directory. Parents come before their subdirectories.
    *
-   * @param caches that were left out, for display
-   * @param writableCaches those of them that may have files which their origins lack
-   * @param failure why a part of the tree is missing; empty: none is
+   * @param failures why parts of the tree are missing
    * @param links see {@link MountLinks#changes}
-   * @param remarks for the user, each about one link
+   * @param remarks for the user, each about one link or cache
    * @param vanished the names that were removed while they were listed
    */
   public record Tree(
       List<Item> files,
       List<String> directories,
-      List<String> caches,
-      List<String> writableCaches,
-      String failure,
+      List<String> failures,
       Map<String, String> links,
       List<String> remarks,
       List<String> vanished) {}
@@ -416,17 +420,19 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /**
    * What a stage-out knows about the items of a {@link Copy}.
    *
-   * @param versions of those that were staged in, and of their journals
+   * @param versions of those that were staged in, and of their journals and directories
    * @param isTarget whether they came from the directory to which they are copied
    * @param links see {@link MountLinks#changes}
    * @param journals the names of {@link Journals} that the target has
+   * @param mountPoint of the cluster; empty in a stage-in
    */
   public record Input(
       Map<String, StagedInput.Version> versions,
       boolean isTarget,
       Map<String, String> links,
-      List<String> journals) {
-    public static final Input NONE = new Input(Map.of(), false, Map.of(), List.of());
+      List<String> journals,
+      String mountPoint) {
+    public static final Input NONE = new Input(Map.of(), false, Map.of(), List.of(), "");
 
     boolean follows(String name) {
       return MountLinks.FOLLOWED.equals(links.get(name));
@@ -441,6 +447,14 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * @param vanished the names that a stage-in has skipped, because they were removed meanwhile
    */
   public record Copied(String warning, List<String> remarks, List<String> vanished) {}
+
+  /**
+   * Asks to give directories their attributes.
+   *
+   * @param copy its items are directories, parents first
+   * @param made those that the target did not have before
+   */
+  public record Directories(Copy copy, List<String> made) {}
 
   /** Some of the files below a directory. */
   public record Share(String directory, List<Item> items) {}

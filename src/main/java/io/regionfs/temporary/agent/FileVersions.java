@@ -2,6 +2,7 @@ package io.regionfs.temporary.agent;
 
 import io.regionfs.archive.Checksum;
 import io.regionfs.model.Errno;
+import io.regionfs.origin.Acls;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -12,17 +13,19 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Reads the versions of files below a directory. A digest covers the contents, the mode, the owner
  * and the extended attributes. Times alone would not do, because a store into a mapping changes
- * none. For one thread.
+ * none. The upper half of a directory's digest covers only its rights. For one thread.
  */
 final class FileVersions implements AutoCloseable {
   private static final int BLOCK = 4096;
   private static final int BUFFER = 1 << 20;
+  private static final long RIGHTS = -1L << Integer.SIZE;
   private static final byte[] ZEROS = new byte[BLOCK];
 
   private final int top;
@@ -87,7 +90,30 @@ final class FileVersions implements AutoCloseable {
       add(stat.size());
       addContents(name, stat);
     }
-    return checksum.value();
+    return stat.isDirectory()
+        ? (rights(top, name) & RIGHTS) | (checksum.value() & ~RIGHTS)
+        : checksum.value();
+  }
+
+  /** Whether a directory has the mode, the owner and the ACLs of this version. */
+  static boolean hasRightsOf(String path, StagedInput.Version version) throws SystemCallException {
+    return ((rights(FilesAt.AT_FDCWD, path) ^ version.digest()) & RIGHTS) == 0;
+  }
+
+  private static long rights(int directory, String name) throws SystemCallException {
+    FileStat stat = FilesAt.stat(directory, name);
+    Checksum sum = new Checksum();
+    sum.add(
+        ByteBuffer.allocate(3 * Integer.BYTES)
+            .putInt(stat.mode())
+            .putInt(stat.uid())
+            .putInt(stat.gid())
+            .flip());
+    for (String kind : List.of(Acls.POSIX, DirectoryAttributes.DEFAULT_ACL)) {
+      byte[] acl = FilesAt.xattr(directory, name, kind);
+      sum.add(ByteBuffer.wrap(acl == null ? new byte[1] : acl));
+    }
+    return sum.value();
   }
 
   private void addAttributes(String name) throws SystemCallException {

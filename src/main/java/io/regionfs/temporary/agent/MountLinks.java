@@ -1,6 +1,6 @@
 package io.regionfs.temporary.agent;
 
-import io.regionfs.meta.Metadata;
+import io.regionfs.archive.Caches;
 import io.regionfs.model.DatabaseJournals;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
@@ -19,10 +19,9 @@ import java.util.Optional;
  *
  * <table>
  *   <caption>The first row that applies decides</caption>
- *   <tr><td>it leads to what a program has made in a cache that is left out<td>that takes its place
  *   <tr><td>it needs no mount, or leads nowhere<td>it stays as it is
  *   <tr><td>it leads through the mount to a file outside<td>it leads there directly
- *   <tr><td>it leads into a cache, or above the staged directory<td>it stays, with a remark
+ *   <tr><td>it leads to an origin's file in a cache, or above the staged directory<td>it stays, with a remark
  *   <tr><td>it leads to something that is staged out<td>it becomes relative
  *   <tr><td>otherwise<td>the file or directory takes its place
  * </table>
@@ -37,7 +36,6 @@ final class MountLinks {
   private final String givenMount;
   private final String mount;
   private final String top;
-  private final boolean hasWritableCaches;
 
   /** The names of the directories that are staged out as a whole, by their real paths. */
   private final Map<String, String> staged = new HashMap<>();
@@ -45,11 +43,7 @@ final class MountLinks {
   private final Map<String, String> changes = new HashMap<>();
   private final List<String> remarks = new ArrayList<>();
 
-  /**
-   * @param hasWritableCaches whether there are any below the staged directory
-   */
-  MountLinks(AgentCall.Source source, boolean hasWritableCaches) throws SystemCallException {
-    this.hasWritableCaches = hasWritableCaches;
+  MountLinks(AgentCall.Source source) throws SystemCallException {
     this.source = source;
     this.givenMount = NativeText.of(source.mountPoint());
     this.mount = realPath(givenMount);
@@ -75,9 +69,7 @@ final class MountLinks {
     String path = top + name.substring(1);
     try {
       String text = FilesAt.readLink(FilesAt.AT_FDCWD, path);
-      if (!text.startsWith("/")
-          && (staysBelow(root, name, text) || isAsInOrigin(name, text))
-          && !(hasWritableCaches && isNewInCache(realPath(path)))) {
+      if (!text.startsWith("/") && (staysBelow(root, name, text) || isAsInOrigin(name, text))) {
         return Optional.empty();
       }
       String real = realPath(path);
@@ -99,15 +91,11 @@ final class MountLinks {
   }
 
   private Optional<String> decideInMount(String name, String real) throws SystemCallException {
-    String cache = cacheOf(real);
-    if (!cache.isEmpty() && !isNewInCache(real)) {
+    if (Caches.isOfOrigin(FilesAt.AT_FDCWD, real)) {
       remark(name, "leads into a cache, whose origin has the files");
       return Optional.empty();
     }
-    // A directory above a cache is staged out without it.
-    for (String above = real;
-        !above.isEmpty() && isAtOrBelow(above, cache);
-        above = TreeCopy.parent(above)) {
+    for (String above = real; !above.isEmpty(); above = TreeCopy.parent(above)) {
       String copy = staged.get(above);
       if (copy != null) {
         changes.put(name, relative(TreeCopy.parent(name), copy + real.substring(above.length())));
@@ -187,29 +175,11 @@ final class MountLinks {
     }
   }
 
-  private boolean isNewInCache(String real) throws SystemCallException {
-    String cache = isAtOrBelow(real, mount) ? cacheOf(real) : "";
-    return !cache.isEmpty()
-        && !cache.equals(real)
-        && FilesAt.xattr(FilesAt.AT_FDCWD, real, Metadata.ORIGIN) == null;
-  }
-
-  /** The top directory of the nearest cache; empty if there is none. */
-  private String cacheOf(String real) throws SystemCallException {
-    for (String at = real; at.length() > mount.length(); at = TreeCopy.parent(at)) {
-      if (FilesAt.stat(at).isDirectory()
-          && FilesAt.xattr(FilesAt.AT_FDCWD, at, Metadata.CACHE) != null) {
-        return at;
-      }
-    }
-    return "";
-  }
-
-  private static boolean isAtOrBelow(String path, String directory) {
+  static boolean isAtOrBelow(String path, String directory) {
     return (path + "/").startsWith(directory + "/");
   }
 
-  private static String realPath(String path) throws SystemCallException {
+  static String realPath(String path) throws SystemCallException {
     int file = FilesAt.open(FilesAt.AT_FDCWD, path, FilesAt.O_PATH, 0);
     try {
       return FilesAt.readLink(FilesAt.AT_FDCWD, "/proc/self/fd/" + file);

@@ -1,8 +1,10 @@
 package io.regionfs.temporary.agent;
 
+import io.regionfs.archive.Caches;
 import io.regionfs.archive.EvictionAttributes;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.nio.file.Files;
@@ -42,6 +44,9 @@ final class RemovedFiles {
   private void apply(String name, FileStat found) {
     boolean isAsStaged = request.versions().getOrDefault(name, StagedInput.Version.NONE).has(found);
     try {
+      if (isOfCache(name)) {
+        return;
+      }
       if (found.isDirectory()) {
         if (request.deletes() && !mayBeEvicted(name) && target.entries(name).isEmpty()) {
           target.remove(name, true);
@@ -56,6 +61,15 @@ final class RemovedFiles {
       if (e.errno() != Errno.ENOENT.code()) {
         done.failures().add("cannot remove " + target.shown(name) + ": " + e.getMessage());
       }
+    }
+  }
+
+  /** A listing lacks the origin's files, one of which may have taken the staged-in one's place. */
+  private boolean isOfCache(String name) {
+    try {
+      return Caches.isOfOrigin(FilesAt.AT_FDCWD, NativeText.of(request.from()) + name.substring(1));
+    } catch (SystemCallException e) {
+      return e.errno() != Errno.ENOENT.code() && e.errno() != Errno.ENOTDIR.code();
     }
   }
 

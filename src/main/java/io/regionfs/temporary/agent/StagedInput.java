@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.Json;
+import io.regionfs.archive.FileNames;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.NativeText;
 import java.util.HashMap;
@@ -44,6 +45,8 @@ public record StagedInput(String directory, Map<String, Version> versions) {
         (name, version) -> {
           if (name.startsWith(prefix)) {
             part.put("./" + name.substring(prefix.length()), version);
+          } else if (prefix.equals(name + "/")) {
+            part.put(".", version);
           }
         });
     return new StagedInput(directory + "/" + subdirectory, part);
@@ -54,13 +57,17 @@ public record StagedInput(String directory, Map<String, Version> versions) {
     Map<String, Version> missing = new HashMap<>(versions);
     tree.files().forEach(item -> item.names().forEach(missing::remove));
     tree.directories().forEach(missing::remove);
+    missing.remove(".");
     return missing;
   }
 
-  /** The versions of those of these names that were staged in. */
+  /** The versions of those of these names and of their directories that were staged in. */
   public Map<String, Version> versionsOf(Stream<String> names) {
     Map<String, Version> some = new HashMap<>();
-    names.filter(versions::containsKey).forEach(name -> some.put(name, versions.get(name)));
+    names
+        .flatMap(FileNames::upwards)
+        .filter(versions::containsKey)
+        .forEach(name -> some.put(name, versions.get(name)));
     return some;
   }
 }

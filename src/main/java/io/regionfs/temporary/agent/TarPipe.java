@@ -32,7 +32,7 @@ final class TarPipe {
           Pattern.DOTALL);
 
   /** The reasons for which a name leads nowhere any more. */
-  static final String NO_SUCH_FILE = "No such file or directory|Not a directory";
+  private static final String NO_SUCH_FILE = "No such file or directory|Not a directory";
 
   /** What tar says with exit code 1. */
   private static final Pattern CHANGED =
@@ -159,7 +159,7 @@ final class TarPipe {
     return builder.start();
   }
 
-  static void feed(List<String> names, Process process) {
+  private static void feed(List<String> names, Process process) {
     try (OutputStream out = process.getOutputStream()) {
       for (String name : names) {
         out.write((name + "\0").getBytes(StandardCharsets.ISO_8859_1));

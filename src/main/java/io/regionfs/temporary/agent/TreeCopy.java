@@ -1,16 +1,25 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.state.Directories;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.SystemCallException;
+import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -31,6 +40,8 @@ public final class TreeCopy {
   private static final long BATCH_BYTES = 1 << 30;
 
   private static final int ATTEMPTS = 4;
+  private static final int MOST_NAMED = 100;
+  private static final int PRIVATE = 0700;
 
   private final AtomicLong progress;
   private final TarPipe tar;
@@ -57,7 +68,7 @@ public final class TreeCopy {
             // The node and the replica are children too, and may have to stay.
             ProcessHandle.current()
                 .children()
-                .filter(child -> child.info().command().orElse("").matches(".*/(tar|find)"))
+                .filter(child -> child.info().command().orElse("").matches(".*/tar"))
                 .forEach(ProcessHandle::destroyForcibly);
             return unfinished.get() == 0;
           },
@@ -106,6 +117,9 @@ public final class TreeCopy {
     final Queue<CommandException> failures = new ConcurrentLinkedQueue<>();
     final Queue<String> remarks = new ConcurrentLinkedQueue<>();
     final Queue<String> vanished = new ConcurrentLinkedQueue<>();
+
+    /** The files of a stage-out that have not got their names. */
+    final Set<String> missing = new ConcurrentSkipListSet<>();
   }
 
   /** The work of one thread. */
@@ -132,8 +146,51 @@ public final class TreeCopy {
     return items.stream().mapToDouble(item -> item.bytes() + (double) FILE_BYTES).sum();
   }
 
-  AgentCall.Tree list(AgentCall.Source source) throws IOException, InterruptedException {
+  AgentCall.Tree list(AgentCall.Source source) throws IOException {
     return new TreeListing(source, progress).list();
+  }
+
+  /** A stage-in need not close a mount that admits only its user. */
+  AgentCall.Copied narrow(AgentCall.Copy request) {
+    List<String> remarks = new ArrayList<>();
+    if (request.lastCopy() || admitsOtherUsers(Path.of(request.to()))) {
+      TargetRights rights = new TargetRights(request);
+      for (String name : names(request.items())) {
+        rights.narrow(name).ifPresent(remarks::add);
+        progress.incrementAndGet();
+      }
+    }
+    return new AgentCall.Copied("", remarks, List.of());
+  }
+
+  private static boolean admitsOtherUsers(Path mountPoint) {
+    return MountTable.now()
+        .above(Directories.resolved(mountPoint))
+        .filter(mount -> mount.hasOption("allow_other"))
+        .isPresent();
+  }
+
+  AgentCall.Copied finishDirectories(AgentCall.Directories request)
+      throws IOException, InterruptedException {
+    DirectoryAttributes attributes = new DirectoryAttributes(request);
+    attributes.apply(progress::incrementAndGet);
+    sync(request.copy().to());
+    if (!attributes.failures().isEmpty()) {
+      throw new CommandException(attributes.failures().get(0));
+    }
+    return new AgentCall.Copied(attributes.warning(), List.of(), List.of());
+  }
+
+  private static void sync(String directory) throws IOException, InterruptedException {
+    Process sync = TarPipe.start(Path.of(directory), List.of("sync", "-f", "."));
+    Future<String> complaints = TarPipe.complaints(sync);
+    if (sync.waitFor() != 0) {
+      throw new CommandException("cannot write " + directory + ": " + TarPipe.result(complaints));
+    }
+  }
+
+  static List<String> names(List<AgentCall.Item> items) {
+    return items.stream().flatMap(item -> item.names().stream()).toList();
   }
 
   /**
@@ -145,18 +202,24 @@ public final class TreeCopy {
     List<String> warnings =
         inStreams(request.items(), share -> copyInBatches(request, share, notes));
     if (request.lastCopy() && !warnings.isEmpty() && !aborted) {
-      Process sync = TarPipe.start(Path.of(request.to()), List.of("sync", "-f", "."));
-      Future<String> complaints = TarPipe.complaints(sync);
-      if (sync.waitFor() != 0) {
-        throw new CommandException(
-            "cannot write " + request.to() + ": " + TarPipe.result(complaints));
-      }
+      sync(request.to());
     }
     if (!notes.failures.isEmpty()) {
-      throw notes.failures.remove();
+      CommandException first = notes.failures.remove();
+      throw new CommandException(first.getMessage() + missing(request, notes.missing), first);
     }
     String warning = warnings.stream().filter(text -> !text.isEmpty()).findFirst().orElse("");
     return new AgentCall.Copied(warning, List.copyOf(notes.remarks), List.copyOf(notes.vanished));
+  }
+
+  private static String missing(AgentCall.Copy request, Set<String> names) {
+    String some =
+        names.stream()
+            .limit(MOST_NAMED)
+            .map(new TargetTree(request.from())::shown)
+            .collect(Collectors.joining(", "));
+    String more = names.size() > MOST_NAMED ? " and " + (names.size() - MOST_NAMED) + " more" : "";
+    return names.isEmpty() ? "" : "; not copied: " + some + more;
   }
 
   private String copyInBatches(AgentCall.Copy request, List<AgentCall.Item> items, Notes notes)
@@ -205,7 +268,10 @@ public final class TreeCopy {
    */
   private String copyWithRetries(AgentCall.Copy request, List<AgentCall.Item> items, Notes notes)
       throws IOException, InterruptedException {
-    List<String> names = items.stream().flatMap(item -> item.names().stream()).toList();
+    List<String> names = names(items);
+    if (request.lastCopy()) {
+      notes.missing.addAll(names);
+    }
     List<String> options = tarOptions(request, items.get(0));
     for (int attempt = 1; ; attempt++) {
       try {
@@ -225,17 +291,21 @@ public final class TreeCopy {
 
   private String copy(AgentCall.Copy request, List<String> names, List<String> options, Notes notes)
       throws IOException, InterruptedException {
-    if (!request.lastCopy() || request.directories()) {
+    if (!request.lastCopy()) {
       makeParents(request.to(), names);
-      return tar.pipe(
-          request,
-          names,
-          options,
-          List.of(),
-          () -> notes.vanished.addAll(dropVanished(request, names)));
+      String warning =
+          tar.pipe(
+              request,
+              names,
+              options,
+              List.of(),
+              () -> notes.vanished.addAll(dropVanished(request, names)));
+      names.forEach(new TargetRights(request)::keepGroup);
+      return warning;
     }
     unfinished.incrementAndGet();
-    try (UnfinishedCopies copies = new UnfinishedCopies(request, names, notes.remarks::add)) {
+    try (UnfinishedCopies copies =
+        new UnfinishedCopies(request, names, notes.remarks::add, notes.missing::remove)) {
       String warning;
       checkNotAborted();
       try {
@@ -280,17 +350,26 @@ public final class TreeCopy {
 
   /**
    * tar fails if another one makes a missing parent at the same time. The parents are private until
-   * they get their own modes, at the end.
+   * they get their own modes, at the end. A umask would not do, because a default ACL overrides it.
    */
-  private static void makeParents(String directory, List<String> names)
-      throws IOException, InterruptedException {
-    Process mkdir =
-        TarPipe.start(
-            Path.of(directory), List.of("sh", "-c", "umask 77; exec xargs -0 -r mkdir -p --"));
-    Future<String> complaints = TarPipe.complaints(mkdir);
-    TarPipe.feed(parents(names), mkdir);
-    if (mkdir.waitFor() != 0) {
-      throw new CommandException("cannot write " + directory + ": " + TarPipe.result(complaints));
+  private static void makeParents(String directory, List<String> names) {
+    TargetTree target = new TargetTree(directory);
+    Set<String> there = new HashSet<>(Set.of("."));
+    for (String parent : parents(names)) {
+      Deque<String> missing = new ArrayDeque<>();
+      for (String at = parent; there.add(at) && !target.isDirectory(at); at = parent(at)) {
+        missing.push(at);
+      }
+      for (String name : missing) {
+        try {
+          FilesAt.makeDirectory(FilesAt.AT_FDCWD, target.path(name), PRIVATE);
+        } catch (SystemCallException e) {
+          if (e.errno() != Errno.EEXIST.code()) {
+            throw new CommandException(
+                "cannot write " + target.shown(name) + ": " + e.getMessage(), e);
+          }
+        }
+      }
     }
   }
 

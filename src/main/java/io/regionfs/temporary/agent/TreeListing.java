@@ -1,8 +1,10 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.archive.Caches;
+import io.regionfs.archive.Exclusions;
+import io.regionfs.archive.FileNames;
 import io.regionfs.archive.LostStores;
-import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -10,45 +12,44 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
-import java.io.BufferedInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.Deque;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
-import java.util.concurrent.Future;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
-/** Lists a tree with GNU find. Names are as in {@link TreeCopy}. For one listing. */
+/**
+ * Lists a tree for staging. It examines a directory's entries in the order of its listing, as
+ * Lustre's stat-ahead needs. Names are as in {@link TreeCopy}. For one listing.
+ */
 final class TreeListing {
-  private static final Pattern VANISHED =
-      Pattern.compile("find: '\\./(.+)': (" + TarPipe.NO_SUCH_FILE + "|Stale file handle)");
+  /** What a call gets whose name another job has just removed or replaced. */
+  private static final Set<Integer> VANISHED =
+      Set.of(Errno.ENOENT.code(), Errno.ENOTDIR.code(), Errno.ELOOP.code(), Errno.ESTALE.code());
 
   private final AgentCall.Source source;
   private final AtomicLong progress;
-  private final List<String> pruned;
   private final Map<String, AgentCall.Item> files = new LinkedHashMap<>();
   private final List<String> directories = new ArrayList<>();
-  private final List<String> caches = new ArrayList<>();
-  private final List<String> writableCaches = new ArrayList<>();
+  private final List<String> remarks = new ArrayList<>();
+  private final List<String> failures = new ArrayList<>();
   private final List<String> vanished = new ArrayList<>();
   private final Queue<Link> symlinks = new ArrayDeque<>();
-  private String failure = "";
+  private final Set<String> inWritableCaches = new HashSet<>();
+  private final ClosingFiles closing = new ClosingFiles();
+  private final List<String> withLostStores = new ArrayList<>();
   private int top = -1;
   private boolean expectsLostStores;
-  private final List<String> withLostStores = new ArrayList<>();
+  private boolean isInCache;
 
   /**
    * @param root the name of the listed directory that has it
@@ -56,47 +57,25 @@ final class TreeListing {
   private record Link(String name, String root) {}
 
   TreeListing(AgentCall.Source source, AtomicLong progress) {
-    this(source, progress, List.of());
-  }
-
-  /**
-   * @param pruned directories that are not entered
-   */
-  private TreeListing(AgentCall.Source source, AtomicLong progress, List<String> pruned) {
-    this.pruned = pruned;
     this.source = source;
     this.progress = progress;
   }
 
-  /** A cache is left out, so a directory in it that cannot be listed is no failure. */
-  AgentCall.Tree list() throws IOException, InterruptedException {
-    AgentCall.Tree tree = listOnce();
-    return failure.isEmpty() || caches.isEmpty()
-        ? tree
-        : new TreeListing(source, progress, caches).listOnce();
-  }
-
-  private AgentCall.Tree listOnce() throws IOException, InterruptedException {
-    Path directory = Path.of(source.directory());
-    if (!Files.isDirectory(directory)) {
-      throw new CommandException("there is no directory " + directory);
+  AgentCall.Tree list() throws IOException {
+    if (!Files.isDirectory(Path.of(source.directory()))) {
+      throw new CommandException("there is no directory " + source.directory());
     }
     top = FilesAt.openDirectory(NativeText.of(source.directory()));
     try {
+      isInCache = Caches.isInCache(top);
       expectsLostStores = source.lastCopy() && writeBackMappings();
-      find(directory, ".");
-      if (!source.lastCopy()) {
-        return tree(Map.of(), List.of());
+      walk(".");
+      Map<String, String> links = source.lastCopy() ? decideLinks() : Map.of();
+      if (!withLostStores.isEmpty()) {
+        failures.add(0, LostStores.text(withLostStores));
       }
-      MountLinks links = new MountLinks(source, !writableCaches.isEmpty());
-      for (Link link = symlinks.poll(); link != null; link = symlinks.poll()) {
-        Optional<String> real = links.decide(link.name, link.root);
-        if (real.isPresent()) {
-          follow(link.name, real.get(), links);
-        }
-        progress.incrementAndGet();
-      }
-      return tree(links.changes(), links.remarks());
+      return new AgentCall.Tree(
+          List.copyOf(files.values()), directories, failures, links, remarks, vanished);
     } finally {
       LibC.INSTANCE.close(top);
     }
@@ -107,122 +86,151 @@ final class TreeListing {
     try {
       LostStores.writeBackAll(top);
     } catch (IOException e) {
-      failure = "" + e.getMessage();
+      failures.add("" + e.getMessage());
     }
     return LostStores.mayExist(top);
   }
 
-  private AgentCall.Tree tree(Map<String, String> links, List<String> remarks) {
-    if (!withLostStores.isEmpty()) {
-      failure = (failure.isEmpty() ? "" : failure + "; ") + LostStores.text(withLostStores);
+  private Map<String, String> decideLinks() throws SystemCallException {
+    MountLinks links = new MountLinks(source);
+    for (Link link = symlinks.poll(); link != null; link = symlinks.poll()) {
+      Optional<String> real = links.decide(link.name, link.root);
+      try {
+        if (real.isPresent()) {
+          follow(link.name, real.get(), links);
+        }
+      } catch (SystemCallException e) {
+        onFailure("read", link.name, e);
+      }
+      progress.incrementAndGet();
     }
-    return new AgentCall.Tree(
-        List.copyOf(files.values()),
-        directories,
-        caches,
-        writableCaches,
-        failure,
-        links,
-        remarks,
-        vanished);
+    remarks.addAll(links.remarks());
+    return links.changes();
   }
 
-  private void follow(String name, String real, MountLinks links)
-      throws IOException, InterruptedException {
+  private void follow(String name, String real, MountLinks links) throws SystemCallException {
     files.remove(name);
     FileStat stat = FilesAt.stat(real);
     if (stat.isFile()) {
-      String stamp = stat.inode() + ":" + stat.modified() + ":" + stat.mode();
-      addFile(name, name, stat.size(), stat.allocatedBytes() == 0, stamp);
+      addFile(name, name, stat, FilesAt.AT_FDCWD, real);
       for (String suffix : links.linkJournals(name, real)) {
         follow(name + suffix, real + suffix, links);
       }
-      return;
-    }
-    directories.add(name);
-    // A Path cannot have every name, but that of a descriptor.
-    int directory = FilesAt.openDirectory(real);
-    try {
-      find(Path.of("/proc/" + ProcessHandle.current().pid() + "/fd/" + directory), name);
-    } finally {
-      LibC.INSTANCE.close(directory);
+    } else {
+      directories.add(name);
+      walk(name);
     }
   }
 
   /**
-   * @param root the directory's name in the tree
+   * @param root a directory, or a link to one
    */
-  private void find(Path directory, String root) throws IOException, InterruptedException {
-    List<String> command =
-        new ArrayList<>(
-            List.of("find", ".", "-mindepth", "1", "-printf", "%y %s %n %D:%i %b %T@:%m %p\\0"));
-    pruned.forEach(path -> command.addAll(List.of(",", "-samefile", path, "-prune")));
-    Process find = TarPipe.start(directory, command);
-    Future<String> complaints = TarPipe.complaints(find, this::takeVanished);
-    String skipped = "/"; // find prints the contents of a directory right after it
-    try (InputStream in = new BufferedInputStream(find.getInputStream())) {
-      for (String line = record(in); !line.isEmpty(); line = record(in)) {
-        progress.addAndGet(line.length());
-        String[] fields = line.split(" ", 7);
-        String name = root + fields[6].substring(1);
-        if (name.startsWith(skipped)) {
-          continue;
+  private void walk(String root) {
+    Deque<String> left = new ArrayDeque<>(List.of(root));
+    while (!left.isEmpty()) {
+      String name = left.pop();
+      int known = directories.size();
+      try {
+        int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | (name.equals(root) ? 0 : FilesAt.O_NOFOLLOW);
+        int directory = FilesAt.open(top, name, flags, 0);
+        try {
+          addEntries(directory, name, root);
+        } finally {
+          LibC.INSTANCE.close(directory);
         }
-        if (fields[0].equals("d") && source.lastCopy() && attribute(name, Metadata.CACHE) != null) {
-          caches.add(shown(name));
-          if (Arrays.equals(attribute(name, Metadata.WRITABLE_CACHE), new byte[] {'1'})) {
-            writableCaches.add(shown(name));
-          }
-          skipped = name + "/";
-        } else {
-          add(name, root, fields);
-        }
+      } catch (SystemCallException e) {
+        onFailure("list", name, e);
+      }
+      directories.subList(known, directories.size()).forEach(left::push);
+    }
+  }
+
+  private void addEntries(int directory, String name, String root) throws SystemCallException {
+    for (FilesAt.Entry entry : entries(directory, name, root)) {
+      String child = name + "/" + entry.name();
+      try {
+        add(directory, entry.name(), child, root);
+      } catch (SystemCallException e) {
+        onFailure("read", child, e);
+      }
+      progress.incrementAndGet();
+    }
+  }
+
+  private List<FilesAt.Entry> entries(int directory, String name, String root)
+      throws SystemCallException {
+    if (!source.lastCopy() || (isInCache && root.equals("."))) {
+      return FilesAt.list(directory);
+    }
+    Caches.Listing listing = Caches.list(directory);
+    if (listing.onlyNew()) {
+      inWritableCaches.add(name);
+      if (!inWritableCaches.contains(FileNames.parent(name))) {
+        remarks.add(shown(name) + " " + Caches.ONLY_NEW_FILES);
       }
     }
-    String complaint = TarPipe.result(complaints);
-    int exitCode = find.waitFor();
-    if (exitCode != 0 && (exitCode > 1 || !complaint.isEmpty() || vanished.isEmpty())) {
-      failure = "cannot list " + shown(root) + ": " + complaint;
-    }
+    return listing.entries();
   }
 
   /** Other jobs may change a directory while it is staged in. */
-  private boolean takeVanished(String complaint) {
-    Matcher parts = VANISHED.matcher(complaint);
-    return !source.lastCopy()
-        && parts.matches()
-        && vanished.add("./" + NativeText.of(parts.group(1)));
+  private void onFailure(String verb, String name, SystemCallException failure) {
+    if (!source.lastCopy() && !name.equals(".") && VANISHED.contains(failure.errno())) {
+      vanished.add(name);
+    } else {
+      failures.add("cannot %s %s: %s".formatted(verb, shown(name), failure.getMessage()));
+    }
   }
 
-  private void add(String name, String root, String[] fields) {
-    String stamp = fields[3] + ":" + fields[5];
-    String key = fields[2].equals("1") ? name : fields[3];
-    switch (fields[0]) {
-      case "d" -> directories.add(name);
-      case "s" -> {} // a socket means nothing without its process
-      case "f" -> addFile(key, name, Long.parseLong(fields[1]), fields[4].equals("0"), stamp);
-      case "l" -> {
+  private void add(int directory, String entry, String name, String root)
+      throws SystemCallException {
+    FileStat stat = FilesAt.stat(directory, entry);
+    String key = stat.links() == 1 ? name : stat.filesystem() + ":" + stat.inode();
+    switch (stat.type()) {
+      case FileStat.DIRECTORY -> addDirectory(directory, entry, name);
+      case FileStat.SOCKET -> {} // a socket means nothing without its process
+      case FileStat.FILE -> addFile(key, name, stat, directory, entry);
+      case FileStat.SYMLINK -> {
         symlinks.add(new Link(name, root));
         // Each name of a link may lead elsewhere.
-        put(source.lastCopy() ? name : key, name, 0, false, stamp);
+        put(source.lastCopy() ? name : key, name, 0, false, stamp(stat));
       }
-      default -> put(key, name, 0, false, stamp);
+      default -> put(key, name, 0, false, stamp(stat));
     }
   }
 
-  private void addFile(String key, String name, long bytes, boolean lacksBlocks, String stamp) {
-    try {
-      if (source.lastCopy() && (bytes == 0 || lacksBlocks)) {
-        readFirstByte(name);
-      }
-      if (expectsLostStores && lacksStores(name)) {
-        withLostStores.add(NativeText.of(source.directory()) + name.substring(1));
-        return; // the target may have a whole one
-      }
-      put(key, name, bytes, bytes > 0 && lacksBlocks && !isOneHole(name), stamp);
-    } catch (SystemCallException e) {
-      failure = "cannot read %s: %s".formatted(shown(name), e.getMessage());
+  private void addDirectory(int parent, String entry, String name) throws SystemCallException {
+    if (source.lastCopy() && Caches.isReadOnlyCache(parent, entry)) {
+      remarks.add(shown(name) + " " + Caches.LEFT_OUT);
+    } else if (!source.lastCopy() || !entry.startsWith(Exclusions.OWN_PREFIX)) {
+      directories.add(name);
     }
+  }
+
+  /**
+   * @param path of the file itself, from the directory
+   */
+  private void addFile(String key, String name, FileStat stat, int directory, String path)
+      throws SystemCallException {
+    boolean lacksBlocks = stat.allocatedBytes() == 0;
+    if (source.lastCopy() && (stat.size() == 0 || lacksBlocks)) {
+      readFirstByte(name);
+    }
+    // The version also shows writers that no host's list of processes has, and stores of mappings.
+    String version = source.lastCopy() ? closing.awaitVersion(directory, path) : null;
+    if ("".equals(version)) {
+      failures.add(
+          shown(name) + " is still open for writing, or its host is lost: its copy may lack bytes");
+    }
+    if (expectsLostStores && lacksStores(name)) {
+      withLostStores.add(NativeText.of(source.directory()) + name.substring(1));
+      return; // the target may have a whole one
+    }
+    boolean dense = stat.size() > 0 && lacksBlocks && !isOneHole(name);
+    put(key, name, stat.size(), dense, stamp(stat) + (version == null ? "" : ":" + version));
+  }
+
+  private static String stamp(FileStat stat) {
+    return stat.inode() + ":" + FileVersions.modified(stat) + ":" + stat.mode();
   }
 
   /**
@@ -237,14 +245,6 @@ final class TreeListing {
 
   private String shown(String name) {
     return source.directory() + NativeText.shown(name.substring(1));
-  }
-
-  private byte @Nullable [] attribute(String name, String attribute) {
-    try {
-      return FilesAt.xattr(top, name, attribute);
-    } catch (SystemCallException e) {
-      return null; // copying it fails, too, and says why
-    }
   }
 
   /** The name may lead through a link, so the mark is read from the open file. */
@@ -282,13 +282,5 @@ final class TreeListing {
     } catch (SystemCallException e) {
       return false; // copying it fails, too, and says why
     }
-  }
-
-  private static String record(InputStream in) throws IOException {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    for (int b = in.read(); b > 0; b = in.read()) {
-      bytes.write(b);
-    }
-    return bytes.toString(StandardCharsets.ISO_8859_1);
   }
 }

@@ -4,12 +4,10 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.model.DatabaseJournals;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.LibC;
 import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SameBytes;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -28,12 +26,23 @@ final class UnfinishedCopies implements AutoCloseable {
   private final AgentCall.Copy request;
   private final TargetTree target;
   private final List<String> names;
+  private final TargetRights rights;
   private final Consumer<String> remarks;
+  private final Consumer<String> onNamed;
 
   /** Why a file has not got its name; empty: all have. */
   private String failure = "";
 
-  UnfinishedCopies(AgentCall.Copy request, List<String> wanted, Consumer<String> remarks) {
+  /**
+   * @param onNamed gets each file that has got its name
+   */
+  UnfinishedCopies(
+      AgentCall.Copy request,
+      List<String> wanted,
+      Consumer<String> remarks,
+      Consumer<String> onNamed) {
+    this.rights = new TargetRights(request);
+    this.onNamed = onNamed;
     this.request = request;
     this.target = new TargetTree(request.to());
     this.remarks = remarks;
@@ -82,6 +91,7 @@ final class UnfinishedCopies implements AutoCloseable {
         try {
           if (!compare || files.stream().allMatch(this::isComplete)) {
             replace(files, isDatabase ? Journals.of(name, oldJournals) : List.of());
+            files.forEach(onNamed);
           }
         } catch (SystemCallException e) {
           failure = target.shown(name) + ": " + e.getMessage();
@@ -109,6 +119,7 @@ final class UnfinishedCopies implements AutoCloseable {
     String name = files.get(0);
     for (String file : files) {
       relink(file);
+      rights.protect(file, target.path(temporaryName(file)));
     }
     List<String> old = new ArrayList<>(oldJournals);
     old.removeIf(journal -> target.find(journal).filter(FileStat::isFile).isEmpty());
@@ -209,7 +220,7 @@ final class UnfinishedCopies implements AutoCloseable {
     String copy = target.path(temporaryName(name));
     try {
       return request.input().follows(name)
-          ? FilesAt.stat(copy).isFile() && haveSameBytes(original, copy)
+          ? FilesAt.stat(copy).isFile() && SameBytes.in(original, copy)
           : haveSameContents(original, copy);
     } catch (IOException e) {
       return false; // tar has reported it
@@ -225,23 +236,7 @@ final class UnfinishedCopies implements AutoCloseable {
     return stat.type() == FileStat.SYMLINK
         ? FilesAt.readLink(FilesAt.AT_FDCWD, first)
             .equals(FilesAt.readLink(FilesAt.AT_FDCWD, second))
-        : !stat.isFile() || haveSameBytes(first, second);
-  }
-
-  /** A {@link Path} cannot have every name, but that of a descriptor. */
-  private static boolean haveSameBytes(String first, String second) throws IOException {
-    int one = FilesAt.open(FilesAt.AT_FDCWD, first, FilesAt.O_PATH, 0);
-    try {
-      int other = FilesAt.open(FilesAt.AT_FDCWD, second, FilesAt.O_PATH, 0);
-      try {
-        return Files.mismatch(Path.of("/proc/self/fd/" + one), Path.of("/proc/self/fd/" + other))
-            < 0;
-      } finally {
-        LibC.INSTANCE.close(other);
-      }
-    } finally {
-      LibC.INSTANCE.close(one);
-    }
+        : !stat.isFile() || SameBytes.in(first, second);
   }
 
   /** Removes the files that have not got their names, and the temporary directories. */

@@ -53,7 +53,8 @@ class JobChangesTest {
 
   private AgentCall.Copy request(List<AgentCall.Item> items, Path target) {
     AgentCall.Input known =
-        new AgentCall.Input(input.versions(), target.equals(source), Map.of(), List.of());
+        new AgentCall.Input(
+            input.versions(), target.equals(source), Map.of(), List.of(), "" + cluster);
     return new AgentCall.Copy("" + cluster, "" + target, items, true, false, known);
   }
 

@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 
 /** The steps of one agent in a stage-in and a stage-out, with a local directory for the mount. */
 final class LocalStaging {
@@ -43,22 +44,32 @@ final class LocalStaging {
   List<String> out(Path from, Path to) throws IOException, InterruptedException {
     boolean toSource = origin.equals("" + to);
     var tree = copier.list(new AgentCall.Source("" + from, "" + mount, toSource ? origin : ""));
-    if (!tree.failure().isEmpty()) {
-      throw new IOException(tree.failure());
+    if (!tree.failures().isEmpty()) {
+      throw new IOException("" + tree.failures());
     }
+    List<String> remarks = new ArrayList<>(tree.remarks());
+    var early =
+        new AgentCall.Input(input.versions(), toSource, tree.links(), List.of(), "" + mount);
+    var all =
+        TreeCopy.together(Stream.concat(Stream.of("."), tree.directories().stream()).toList());
+    remarks.addAll(
+        copier.narrow(new AgentCall.Copy("" + from, "" + to, all, true, true, early)).remarks());
     var prepared = new TargetTree("" + to).prepare(tree.directories(), () -> {});
-    var known = new AgentCall.Input(input.versions(), toSource, tree.links(), prepared.journals());
+    var known =
+        new AgentCall.Input(
+            input.versions(), toSource, tree.links(), prepared.journals(), "" + mount);
     List<AgentCall.Item> files =
         changes
             .select(
                 new AgentCall.Copy(
                     "" + from, "" + to, Journals.join(tree.files()), true, false, known))
             .items();
-    List<String> remarks = new ArrayList<>(tree.remarks());
     remarks.addAll(
         copier.copy(new AgentCall.Copy("" + from, "" + to, files, true, false, known)).remarks());
     var directories = TreeCopy.together(tree.directories());
-    copier.copy(new AgentCall.Copy("" + from, "" + to, directories, true, true, known));
+    new TargetTree("" + to).restore(prepared.unlocked());
+    var last = new AgentCall.Copy("" + from, "" + to, directories, true, true, known);
+    copier.finishDirectories(new AgentCall.Directories(last, prepared.made()));
     return remarks;
   }
 

@@ -180,7 +180,7 @@ class StagedRemovalsTest {
 
         Path cluster = Files.createDirectory(top.resolve("" + round));
         AgentCall.Tree listed = staging.list(source);
-        assertThat(listed.failure()).isEmpty();
+        assertThat(listed.failures()).isEmpty();
         new LocalStaging(cluster).in(source, listed);
         assertThat(cluster.resolve("stays")).hasContent("staged");
       }

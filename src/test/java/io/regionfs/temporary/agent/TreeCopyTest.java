@@ -80,7 +80,7 @@ class TreeCopyTest {
     AgentCall.Tree tree =
         new TreeCopy(new AtomicLong()).list(new AgentCall.Source("" + from, "" + from, ""));
 
-    assertThat(tree.failure()).contains("stable_secret: Input/output error");
+    assertThat(String.join("\n", tree.failures())).contains("stable_secret: Input/output error");
     assertThat(tree.files())
         .flatExtracting(AgentCall.Item::names)
         .contains("./mtu")

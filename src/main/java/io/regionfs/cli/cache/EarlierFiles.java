@@ -1,0 +1,137 @@
+package io.regionfs.cli.cache;
+
+import io.regionfs.admin.CommandException;
+import io.regionfs.archive.Caches;
+import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SameBytes;
+import io.regionfs.posix.SystemCallException;
+import io.regionfs.posix.TerminalText;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What a directory has before it becomes a writable cache, such as the new files of an earlier job
+ * after a stage-in. Only an empty directory can become a cache. So they wait in a private directory
+ * beside it during the import, and are then put among the origin's files. Paths are {@link
+ * NativeText}.
+ */
+record EarlierFiles(String directory, String waiting, PrintWriter err) {
+  private static final int OWNER = 0700;
+
+  /** Empties the directory. Empty if it has no files, or cannot become a cache anyway. */
+  static Optional<EarlierFiles> moveOutOf(Path given, PrintWriter err) throws IOException {
+    if (!Files.isDirectory(given)) {
+      return Optional.empty();
+    }
+    Path real = MountedPath.ofDirectory(given).path();
+    String directory = NativeText.of(real);
+    if (FilesAt.stat(directory + "/..").filesystem() != FilesAt.stat(directory).filesystem()
+        || Caches.isOfOrigin(FilesAt.AT_FDCWD, directory)
+        || names(directory).isEmpty()) {
+      return Optional.empty();
+    }
+    String beside = directory + ".before-cache";
+    String waiting = beside + Caches.freeSuffix(FilesAt.AT_FDCWD, beside);
+    EarlierFiles files = new EarlierFiles(directory, waiting, err);
+    try {
+      FilesAt.makeDirectory(FilesAt.AT_FDCWD, waiting, OWNER);
+      for (String name : names(directory)) {
+        move(directory + "/" + name, waiting + "/" + name);
+      }
+    } catch (SystemCallException e) {
+      if (FilesAt.statIfThere(FilesAt.AT_FDCWD, waiting) != null) {
+        files.moveBack();
+      }
+      throw new CommandException(
+          "%s was not added, as its files cannot wait in %s during the import: %s: give an empty directory"
+              .formatted(given, NativeText.shown(waiting), e.getMessage()),
+          e);
+    }
+    return Optional.of(files);
+  }
+
+  /** Also if the directory has not become a cache. */
+  void moveBack() {
+    try {
+      merge(waiting, directory);
+    } catch (IOException e) {
+      throw new CommandException(
+          TerminalText.escape(
+              "earlier files of %s are left in %s: %s: move them back"
+                  .formatted(
+                      NativeText.shown(directory), NativeText.shown(waiting), e.getMessage())),
+          e);
+    }
+  }
+
+  private void merge(String from, String to) throws IOException {
+    FilesAt.setMode(FilesAt.AT_FDCWD, from, OWNER);
+    for (String name : names(from)) {
+      String earlier = from + "/" + name;
+      String place = to + "/" + name;
+      FileStat there = FilesAt.statIfThere(FilesAt.AT_FDCWD, place);
+      if (there == null) {
+        move(earlier, place);
+      } else if (FilesAt.stat(earlier).isDirectory() && Caches.takesEntries(there)) {
+        merge(earlier, place);
+      } else if (hasSameBytes(earlier, place)) {
+        FilesAt.remove(FilesAt.AT_FDCWD, earlier, false);
+      } else {
+        String beside = place + Caches.freeSuffix(FilesAt.AT_FDCWD, place);
+        move(earlier, beside);
+        err.println(
+            TerminalText.escape(
+                "the origin has %s too, so the earlier file is kept as %s"
+                    .formatted(NativeText.shown(place), NativeText.shown(beside))));
+      }
+    }
+    FilesAt.remove(FilesAt.AT_FDCWD, from, true);
+  }
+
+  private static boolean hasSameBytes(String earlier, String place) {
+    try {
+      FileStat stat = FilesAt.stat(earlier);
+      FileStat other = FilesAt.stat(place);
+      return stat.isFile()
+          && other.isFile()
+          && stat.size() == other.size()
+          && SameBytes.in(earlier, place);
+    } catch (IOException e) {
+      return false; // in doubt, both are kept
+    }
+  }
+
+  /** A directory gets another parent only if it is writable. */
+  private static void move(String from, String to) throws SystemCallException {
+    FileStat stat = FilesAt.stat(from);
+    if (!stat.isDirectory() || (stat.mode() & OWNER) == OWNER) {
+      FilesAt.rename(FilesAt.AT_FDCWD, from, FilesAt.AT_FDCWD, to, false);
+      return;
+    }
+    String at = from;
+    FilesAt.setMode(FilesAt.AT_FDCWD, from, stat.mode() | OWNER);
+    try {
+      FilesAt.rename(FilesAt.AT_FDCWD, from, FilesAt.AT_FDCWD, to, false);
+      at = to;
+    } finally {
+      FilesAt.setMode(FilesAt.AT_FDCWD, at, stat.mode());
+    }
+  }
+
+  private static List<String> names(String directory) throws SystemCallException {
+    int descriptor = FilesAt.openDirectory(directory);
+    try {
+      return FilesAt.list(descriptor).stream().map(FilesAt.Entry::name).toList();
+    } finally {
+      LibC.INSTANCE.close(descriptor);
+    }
+  }
+}
