@@ -152,7 +152,8 @@ public record NodeStatus(
       @Nullable String error,
       long term,
       List<Replica> replicas,
-      @Nullable String trouble)
+      @Nullable String trouble,
+      @Nullable Version version)
       implements Json.Sparse {
     /**
      * The number of files that commands show: all inodes below the root, as a quota counts them.
@@ -161,6 +162,14 @@ public record NodeStatus(
       return inodes == null ? 0 : Math.max(0, inodes - 1);
     }
   }
+
+  /**
+   * The version of the cluster.
+   *
+   * @param release whose features the cluster has, such as "0.9.0"
+   * @param heldBackBy the processes that keep it from rising
+   */
+  public record Version(String release, List<String> heldBackBy) {}
 
   /** A replica of the metadata service. */
   public record Replica(long id, String address, boolean reachable, boolean leads) {}

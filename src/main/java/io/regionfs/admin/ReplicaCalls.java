@@ -62,7 +62,7 @@ public final class ReplicaCalls implements AutoCloseable {
 
   /** Begins a request with the fields that every request has. */
   public static Request.Builder envelope(long client) {
-    return Request.newBuilder().setClientId(client).setVersion(MetadataProtocol.VERSION);
+    return MetadataProtocol.stamp(Request.newBuilder()).setClientId(client);
   }
 
   public static Request request(Administration.Builder administration) {

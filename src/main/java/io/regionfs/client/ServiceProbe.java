@@ -1,10 +1,10 @@
 package io.regionfs.client;
 
 import io.regionfs.auth.RefusedException;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.MetadataProtocol;
 import io.regionfs.model.Errno;
-import io.regionfs.model.SocketName;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
@@ -24,8 +24,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks at the start whether a metadata service answers. Later, a node waits for the service
- * without a time limit. But at the start the address may be wrong, and the user must be told.
+ * Checks at the start whether a metadata service answers, and whether this release may take part.
+ * Later, a node waits for the service without a time limit. But at the start the address may be
+ * wrong, and the user must be told.
  */
 public final class ServiceProbe {
   /** How long a host waits that starts together with the service, or while a leader is elected. */
@@ -40,7 +41,7 @@ public final class ServiceProbe {
   private ServiceProbe() {}
 
   /**
-   * @throws IOException if no replica answers
+   * @throws IOException if no replica answers, or the cluster is too many releases away
    */
   public static void awaitService(RpcTransport transport, List<InetSocketAddress> addresses)
       throws IOException, InterruptedException {
@@ -49,7 +50,7 @@ public final class ServiceProbe {
 
   /**
    * @param silence after this time without any answer, the address is taken for a wrong one
-   * @throws IOException if no replica answers
+   * @throws IOException if no replica answers, or the cluster is too many releases away
    */
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   public static void awaitService(
@@ -74,18 +75,24 @@ public final class ServiceProbe {
     long start = System.nanoTime();
     Duration patience = silence;
     String last = "";
+    String olderHost = "";
     int refusals = 0;
     do {
       for (InetSocketAddress address : addresses) {
         try {
-          Reply reply = replicas.apply(address).call(question(), ATTEMPT);
+          RpcClient asked = replicas.apply(address);
+          Reply reply = asked.call(question(), ATTEMPT);
           patience = silence.compareTo(PATIENCE) > 0 ? silence : PATIENCE;
           InetSocketAddress leader = leaderIn(reply);
           if (leader != null && !addresses.contains(leader)) {
-            reply = replicas.apply(leader).call(question(), ATTEMPT);
+            asked = replicas.apply(leader);
+            reply = asked.call(question(), ATTEMPT);
           }
           if (reply.getErrno() == 0) {
-            return;
+            olderHost = checkReleases(reply.getService().getClusterVersion(), asked, replicas);
+            if (olderHost.isEmpty()) {
+              return;
+            }
           }
           last = reply.getDetail();
           if (reply.getErrno() == Errno.ENXIO.code()) {
@@ -101,21 +108,39 @@ public final class ServiceProbe {
       }
       TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
     } while (System.nanoTime() - start < patience.toNanos());
-    throw new IOException(noService(addresses, last));
+    throw new IOException(olderHost.isEmpty() ? noService(addresses, last) : olderHost);
+  }
+
+  /**
+   * @param version of the cluster; 0: the leader is too old to tell
+   * @return the refusal because of a host, which is worth waiting for: it may have been killed
+   * @throws IOException if the service rules this release out
+   */
+  private static String checkReleases(
+      int version, RpcClient leader, Function<InetSocketAddress, RpcClient> replicas)
+      throws IOException, RpcException, InterruptedException {
+    if (version != 0) {
+      if (!ClusterVersion.admits(version, ClusterVersion.LATEST)) {
+        throw new IOException(ClusterVersion.refusal(version, ClusterVersion.LATEST));
+      }
+      return "";
+    }
+    String olderReplica = OlderProcesses.refusalOfReplicas(leader, replicas);
+    if (!olderReplica.isEmpty()) {
+      throw new IOException(olderReplica);
+    }
+    return OlderProcesses.refusalOfHosts(leader);
   }
 
   /** Null unless a follower names its leader. */
   private static @Nullable InetSocketAddress leaderIn(Reply reply) {
     String leader = reply.getLeadership().getLeader();
-    return leader.isEmpty()
-        ? null
-        : SocketName.named(leader).orElseGet(() -> Messages.address(leader));
+    return leader.isEmpty() ? null : Messages.replicaAddress(leader);
   }
 
   private static Request question() {
-    return Request.newBuilder()
+    return MetadataProtocol.stamp(Request.newBuilder())
         .setClientId(1)
-        .setVersion(MetadataProtocol.VERSION)
         .setQuery(Query.newBuilder().setService(Ping.getDefaultInstance()))
         .build();
   }

@@ -11,6 +11,7 @@ import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fuse.MountHandover;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.model.Release;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.processes.ThisProcess;
@@ -183,15 +184,33 @@ final class NodeRestarts implements AutoCloseable {
    * @throws CommandException if this process goes on
    */
   ControlCommand.Empty handOver(RestartMessages.Restart request, NodeParts parts) {
+    checkRelease(request.release(), parts);
     return handOver(connection -> startSuccessor(request, connection), parts);
   }
 
   ControlCommand.Empty handOver(RestartMessages.HandOver request, NodeParts parts) {
+    checkRelease(request.release(), parts);
     return handOver(
         connection ->
             ProcessHandle.of(request.successor())
                 .orElseThrow(() -> new IOException("the new one has ended")),
         parts);
+  }
+
+  /** A successor of 0.9.0 does not look, and would be refused only when it has the mount. */
+  private static void checkRelease(@Nullable Integer successor, NodeParts parts) {
+    if (successor != null) {
+      return;
+    }
+    int version = parts.session().metadata().clusterVersion();
+    if (!ClusterVersion.admits(version, ClusterVersion.UNNUMBERED)) {
+      throw new CommandException(
+          "the running process goes on, because the cluster works as RegionFS %s, and the new one has %s or older: install %s again"
+              .formatted(
+                  ClusterVersion.name(version),
+                  ClusterVersion.name(ClusterVersion.UNNUMBERED),
+                  ClusterVersion.name(version)));
+    }
   }
 
   /** Provides a process that has the connection, and is ready to take over. */

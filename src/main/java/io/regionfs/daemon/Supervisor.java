@@ -11,6 +11,7 @@ import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.fuse.StaleMounts;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.posix.Descriptors;
 import io.regionfs.posix.processes.Processes;
 import io.regionfs.restart.KeptConnection;
@@ -271,7 +272,9 @@ public final class Supervisor {
             "see this container's log");
     try {
       var unused =
-          before.ask(ControlCommand.HAND_OVER, new RestartMessages.HandOver(successor.pid()));
+          before.ask(
+              ControlCommand.HAND_OVER,
+              new RestartMessages.HandOver(successor.pid(), ClusterVersion.LATEST));
     } catch (CommandException e) { // a node that hands over ends without a reply
       if (note().node() != successor.pid()) {
         successor.destroyForcibly();

@@ -92,7 +92,7 @@ final class Descriptions {
 
       // Members. Ending a node's opens needs no inode: no other node has open what is delegated,
       // and a holder that joins again returns everything.
-      case ADD_NODE, EXPIRE_NODE, END_LAPSED_WRITES, END_SESSIONS ->
+      case ADD_NODE, EXPIRE_NODE, END_LAPSED_WRITES, END_SESSIONS, RAISE_VERSION ->
           it.with(LEADER_ONLY, SHOWS_NOTHING, USES_RESERVE);
       case FORGET_NODE, OPEN_SESSION, FOUND, ADD_REPLICA -> it.with(SHOWS_NOTHING, USES_RESERVE);
 

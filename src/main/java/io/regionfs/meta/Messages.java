@@ -395,6 +395,11 @@ public final class Messages {
     }
   }
 
+  /** As {@link #address}; a replica may also be known by a name. */
+  public static InetSocketAddress replicaAddress(String text) {
+    return SocketName.named(text).orElseGet(() -> address(text));
+  }
+
   public static io.regionfs.proto.Exporter exporter(Exporter exporter) {
     return io.regionfs.proto.Exporter.newBuilder()
         .setPid(exporter.pid())

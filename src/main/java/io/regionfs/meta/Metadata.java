@@ -523,6 +523,10 @@ public interface Metadata extends AutoCloseable {
   record Space(
       long capacityBytes, long usedBytes, long availableBytes, long inodes, long maxInodes) {}
 
+  /**
+   * @param clusterVersion see {@link ClusterVersion}; 0: the leader is too old to tell
+   * @param heldBackBy the processes that keep the version from rising
+   */
   record ServiceReport(
       String clusterId,
       String leader,
@@ -530,5 +534,7 @@ public interface Metadata extends AutoCloseable {
       long commands,
       long queries,
       long uptimeSeconds,
-      long locks) {}
+      long locks,
+      int clusterVersion,
+      List<String> heldBackBy) {}
 }

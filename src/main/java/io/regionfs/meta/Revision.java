@@ -4,8 +4,8 @@ package io.regionfs.meta;
  * Revisions of the rules by which the state machine applies commands. Each command in the log names
  * its revision, so an old log leads to the state that it always led to.
  *
- * <p>A command gets the latest revision that both its caller and the leader know. Replicas are
- * upgraded before nodes, so no replica meets a revision that it does not know.
+ * <p>A command gets the latest revision that its caller knows and {@link VersionGate} allows. So no
+ * replica meets a revision that it does not know.
  */
 public final class Revision {
   /** A file that a node makes in a delegated directory is delegated, too. */

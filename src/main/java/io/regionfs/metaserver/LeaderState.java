@@ -12,11 +12,13 @@ import io.regionfs.metaserver.eviction.Evictions;
 import io.regionfs.metaserver.leases.CacheLeases;
 import io.regionfs.metaserver.leases.ReportedReads;
 import io.regionfs.metaserver.locks.LeaderLocks;
+import io.regionfs.metaserver.log.ReplicaGroup;
 import io.regionfs.metaserver.log.ReplicatedLog;
 import io.regionfs.metaserver.members.ClientLeases;
 import io.regionfs.metaserver.members.Leases;
 import io.regionfs.metaserver.members.NodeMembership;
 import io.regionfs.metaserver.members.OrphanReconciler;
+import io.regionfs.metaserver.members.Upgrade;
 import io.regionfs.metaserver.state.commands.FixedReplies;
 import io.regionfs.metaserver.state.records.Changes;
 import io.regionfs.metaserver.term.Admission;
@@ -25,6 +27,7 @@ import io.regionfs.metaserver.term.NodeClients;
 import io.regionfs.metaserver.term.Proposals;
 import io.regionfs.metaserver.term.ServiceMetrics;
 import io.regionfs.metaserver.term.Term;
+import io.regionfs.metaserver.term.VoterReleases;
 import io.regionfs.model.Errno;
 import io.regionfs.model.HeapLimit;
 import io.regionfs.proto.Command;
@@ -62,16 +65,19 @@ final class LeaderState {
   final Evictions evictions;
   final AcquisitionPolicy acquisitions;
   final LeaderLocks locks;
+  final Upgrade upgrade;
   private final CommandPipeline pipeline;
   private final @Nullable OrphanReconciler reconciler;
 
   /**
+   * @param group null: this is the only replica
    * @param connections null: nodes cannot be called
    */
   LeaderState(
       MetadataOptions options,
       Term term,
       ReplicatedLog log,
+      @Nullable ReplicaGroup group,
       @Nullable NodeClients connections,
       HeapLimit heap,
       ServiceMetrics metrics) {
@@ -79,6 +85,7 @@ final class LeaderState {
     this.term = term;
     this.admission = new Admission(log, heap, term.names());
     this.proposals = new Proposals(log, term, admission, metrics);
+    this.upgrade = new Upgrade(term, proposals, new VoterReleases(term, group, connections));
     this.acquisitions = new AcquisitionPolicy(term.names(), term::now, options.sharedPause());
     this.delegations = new DelegationRecalls(term, this::recallDirectories, acquisitions::returned);
     this.locks = new LeaderLocks(term, proposals, delegations, admission, nodes);

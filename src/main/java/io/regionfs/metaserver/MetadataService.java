@@ -52,6 +52,7 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
   private final EventLoop loop;
   private final Replica replica;
   private final ReplicatedLog log;
+  private final @Nullable ReplicaGroup group;
   private final HeapLimit heap;
   private final @Nullable NodeClients nodes;
   private final ServiceMetrics metrics;
@@ -91,7 +92,7 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
   }
 
   /**
-   * @param group the replicas that keep the log, for the metrics; null: this is the only one
+   * @param group the replicas that keep the log; null: this is the only one
    * @param transport for calls to nodes; null: nodes get no cache leases
    */
   public MetadataService(
@@ -119,6 +120,7 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
     this.options = options;
     this.replica = replica;
     this.log = log;
+    this.group = group;
     this.heap = heap;
     this.nodes = transport == null ? null : new NodeClients(transport);
     this.metrics = new ServiceMetrics(registry, environment);
@@ -178,8 +180,9 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
     endTerm();
     if (now.leads() && !closed) {
       Term term = new Term(now.term(), replica.read(names -> names), loop, environment);
-      leading = new LeaderState(options, term, log, nodes, heap, metrics);
+      leading = new LeaderState(options, term, log, group, nodes, heap, metrics);
       LOG.info("Leads in term {}", now.term());
+      leading.upgrade.start();
     }
   }
 

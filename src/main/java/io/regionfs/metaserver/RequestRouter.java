@@ -17,6 +17,7 @@ import io.regionfs.metaserver.term.ServiceMetrics;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.CacheList;
 import io.regionfs.proto.Membership;
+import io.regionfs.proto.Operation.OperationCase;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -86,15 +87,25 @@ final class RequestRouter {
   }
 
   private CompletableFuture<Reply> route(LeaderState now, Request request) {
+    Reply refusal = now.upgrade.refusal(request);
+    if (refusal != null) {
+      return CompletableFuture.completedFuture(refusal);
+    }
     now.heard(request);
     return switch (request.getCallCase()) {
-      case PING -> CompletableFuture.completedFuture(FixedReplies.DONE);
+      case PING -> withVersion(now, CompletableFuture.completedFuture(FixedReplies.DONE));
       case QUERY -> query(now, request);
       case OPERATION -> operation(now, request);
       case LOCKS -> now.locks.onCall(request.getNode(), request.getLocks());
-      case MEMBERSHIP -> membership(now, request, request.getMembership());
+      case MEMBERSHIP -> withVersion(now, membership(now, request, request.getMembership()));
       default -> refuse(Errno.EINVAL, "not a call for the metadata service");
     };
+  }
+
+  private static CompletableFuture<Reply> withVersion(
+      LeaderState now, CompletableFuture<Reply> answer) {
+    return answer.thenApply(
+        reply -> reply.toBuilder().setClusterVersion(now.term.names().clusterVersion()).build());
   }
 
   private static CompletableFuture<Reply> refuse(Errno errno, String detail) {
@@ -142,6 +153,9 @@ final class RequestRouter {
 
   private CompletableFuture<Reply> operation(LeaderState now, Request request) {
     Description command = Description.of(request.getOperation());
+    if (command.operation().getOperationCase() == OperationCase.OPERATION_NOT_SET) {
+      return refuse(Errno.EINVAL, "unknown operation");
+    }
     if (command.is(Trait.LEADER_ONLY)) {
       return refuse(
           Errno.EINVAL, "only the service gives " + command.operation().getOperationCase());
@@ -150,7 +164,17 @@ final class RequestRouter {
       return refuse(Errno.EINVAL, "a command needs the id of its client and a number");
     }
     commands++;
-    return now.command(request, command);
+    if (request.getRelease() == 0 && command.operation().hasAddReplica()) {
+      return now.upgrade
+          .refusalOfUnnumbered(command.operation().getAddReplica().getId())
+          .thenCompose(
+              refusal ->
+                  refusal == null
+                      ? now.command(request, command)
+                      : CompletableFuture.completedFuture(refusal));
+    }
+    CompletableFuture<Reply> answer = now.command(request, command);
+    return command.operation().hasOpenSession() ? withVersion(now, answer) : answer;
   }
 
   private CompletableFuture<Reply> membership(
@@ -201,6 +225,8 @@ final class RequestRouter {
             .setLeader(options.name())
             .setInodes(now.term.names().inodes().count())
             .setLocks(now.locks.count() + (long) now.term.names().locks().total())
+            .setClusterVersion(now.term.names().clusterVersion())
+            .addAllHeldBackBy(now.upgrade.heldBackBy())
             .setCommands(commands)
             .setQueries(queries)
             .setUptimeSeconds(Duration.ofNanos(environment.nanos() - started).toSeconds());

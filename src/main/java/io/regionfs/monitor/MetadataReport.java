@@ -4,6 +4,7 @@ import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.client.Addresses;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.FsException;
 import io.regionfs.proto.AdministrationReply;
@@ -72,7 +73,8 @@ public final class MetadataReport {
               null,
               all.term,
               all.list,
-              all.trouble),
+              all.trouble,
+              version(counts)),
           nodes,
           space);
     } catch (FsException e) {
@@ -91,10 +93,21 @@ public final class MetadataReport {
               e.getMessage(),
               all.term,
               all.list,
-              all.trouble),
+              all.trouble,
+              null),
           List.of(),
           null);
     }
+  }
+
+  /** A leader of 0.9.0 names nobody, and it holds the version back itself. */
+  private static NodeStatus.Version version(Metadata.ServiceReport report) {
+    String release = ClusterVersion.name(ClusterVersion.inForce(report.clusterVersion()));
+    return new NodeStatus.Version(
+        release,
+        report.clusterVersion() == 0
+            ? List.of("the leader at " + report.leader() + " (" + release + ")")
+            : report.heldBackBy());
   }
 
   private record ReplicaStates(long term, List<NodeStatus.Replica> list, String trouble) {}

@@ -135,8 +135,8 @@ class LeadershipTest extends ServiceFixture<ElectedLog> {
     assertThat(call(request).getErrno()).isEqualTo(Errno.EAGAIN.code());
     log.failWith(null, false);
     assertThat(call(request).getErrno()).isZero();
-    // With the one that opened the session.
-    assertThat(replica.<Long>read(Namespace::commands)).isEqualTo(2);
+    // With those that raised the version and opened the session.
+    assertThat(replica.<Long>read(Namespace::commands)).isEqualTo(3);
   }
 
   @Test

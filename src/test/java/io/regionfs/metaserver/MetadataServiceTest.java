@@ -220,8 +220,8 @@ class MetadataServiceTest extends ServiceFixture<LocalLog> {
     Reply first = call(request);
     assertThat(first.getErrno()).isZero();
     assertThat(call(request)).isEqualTo(first);
-    // With the one that opened the session.
-    assertThat(replica.<Long>read(Namespace::commands)).isEqualTo(2);
+    // With those that raised the version and opened the session.
+    assertThat(replica.<Long>read(Namespace::commands)).isEqualTo(3);
   }
 
   @Test

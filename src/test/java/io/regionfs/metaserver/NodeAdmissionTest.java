@@ -4,6 +4,7 @@ import static io.regionfs.metaserver.state.Tree.ROOT;
 import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.Errno;
@@ -35,6 +36,7 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
       AddNode.newBuilder()
           .setName("original")
           .setKey(7)
+          .setRelease(ClusterVersion.LATEST)
           .setIncarnation(1)
           .setRpcAddress("127.0.0.1:1")
           .setDataAddress("127.0.0.1:100")

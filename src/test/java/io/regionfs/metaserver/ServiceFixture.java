@@ -4,6 +4,7 @@ import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.metaserver.log.ReplicatedLog;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.metaserver.state.Tree;
@@ -88,7 +89,15 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
     return Request.newBuilder().setSequence(++sequence);
   }
 
+  /** Sends a request of this release. */
   List<Reply> send(Request.Builder request) {
+    if (request.getMembership().hasJoin()) {
+      request.getMembershipBuilder().getJoinBuilder().setRelease(ClusterVersion.LATEST);
+    }
+    return sendAsItIs(request.setRelease(ClusterVersion.LATEST));
+  }
+
+  List<Reply> sendAsItIs(Request.Builder request) {
     List<Reply> replies = new CopyOnWriteArrayList<>();
     service.handle(request.setClientId(CLIENT).build(), replies::add);
     awaitEarlierEvents();

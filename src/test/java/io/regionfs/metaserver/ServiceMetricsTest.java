@@ -4,6 +4,7 @@ import static io.regionfs.metaserver.state.Tree.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.regionfs.meta.MetadataProtocol;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.proto.FileType;
@@ -54,7 +55,7 @@ class ServiceMetricsTest {
       assertThat(gauge("term")).isEqualTo(4);
       Operation.Builder create =
           Operation.newBuilder().setCreate(Tree.creation(ROOT, "d", FileType.FILE_TYPE_DIRECTORY));
-      Request.Builder request = Request.newBuilder().setClientId(5).setVersion(1);
+      Request.Builder request = MetadataProtocol.stamp(Request.newBuilder()).setClientId(5);
       call(service, request.setSequence(1).setOperation(create));
       for (int i = 0; i < 3; i++) {
         call(service, request.setQuery(Query.newBuilder().setAttributesOf(ROOT)));
@@ -63,7 +64,8 @@ class ServiceMetricsTest {
     assertThat(calls("create")).isEqualTo(1);
     assertThat(calls("attributes_of")).isEqualTo(3);
     assertThat(calls("rename")).isZero();
-    assertThat(registry.get("regionfs.meta.commits").timer().count()).isEqualTo(1);
+    assertThat(registry.get("regionfs.meta.commits").timer().count())
+        .isEqualTo(2); // and the version
     assertThat(gauge("inodes")).isEqualTo(2);
     assertThat(gauge("sessions")).isEqualTo(1);
     assertThat(gauge("leases.held")).isZero();

@@ -13,6 +13,7 @@ import io.regionfs.admin.RestartMessages;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.mount.Remount;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.LibC;
@@ -69,7 +70,8 @@ class RestartIT {
                       .control()
                       .ask(
                           ControlCommand.RESTART,
-                          new RestartMessages.Restart(List.of("false"), List.of("mount"), null)))
+                          new RestartMessages.Restart(
+                              List.of("false"), List.of("mount"), null, ClusterVersion.LATEST)))
           .hasMessageContaining("goes on");
       List<String> options = first.control().ask(ControlCommand.RUNNING).commandLine();
       assertThatThrownBy(() -> Remount.of(options, List.of("ro")))

@@ -2,6 +2,7 @@ package io.regionfs.cli.mount;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.RestartMessages;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.lookup.Deployments;
@@ -11,6 +12,7 @@ import io.regionfs.cli.process.PageAnnouncement;
 import io.regionfs.cli.process.ThisProgram;
 import io.regionfs.cli.status.StatusText;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.restart.KeptConnection;
 import io.regionfs.restart.Watchdog;
 import io.regionfs.restart.WatchdogNote;
@@ -71,6 +73,7 @@ public final class RestartCommand implements Callable<Integer> {
   public Integer call() throws InterruptedException {
     RunningMounts.Entry before = ChosenMount.of(directory);
     RestartMessages.Running running = before.control().ask(ControlCommand.RUNNING);
+    checkReleases(before, running);
     List<String> commandLine;
     try {
       commandLine = Remount.of(running.commandLine(), changes).commandLine();
@@ -85,7 +88,10 @@ public final class RestartCommand implements Callable<Integer> {
               .ask(
                   ControlCommand.RESTART,
                   new RestartMessages.Restart(
-                      ThisProgram.words(), commandLine, System.getenv("REGIONFS_JAVA_OPTS")));
+                      ThisProgram.words(),
+                      commandLine,
+                      System.getenv("REGIONFS_JAVA_OPTS"),
+                      ClusterVersion.LATEST));
     } catch (CommandException e) {
       if (!(e.getCause() instanceof ExecutionException)) {
         throw e; // otherwise the process has ended, as it should
@@ -111,6 +117,25 @@ public final class RestartCommand implements Callable<Integer> {
           PageAnnouncement.print(after.stateDirectory(), out);
         });
     return ExitCodes.DONE;
+  }
+
+  /** The new process cannot find out by itself if the metadata service is inside the mount. */
+  private static void checkReleases(RunningMounts.Entry mount, RestartMessages.Running running) {
+    int release = ClusterVersion.releaseOf(running.version());
+    requireRecent("the mount at " + mount.mountPoint(), release);
+    if (mount.ownsCluster() && release <= ClusterVersion.UNNUMBERED) {
+      for (HostMessages.Host host : mount.control().ask(ControlCommand.HOSTS).hosts()) {
+        if (host.alive() && !host.program() && host.version() != null) {
+          requireRecent("host " + host.name(), ClusterVersion.releaseOf(host.version()));
+        }
+      }
+    }
+  }
+
+  private static void requireRecent(String process, int release) {
+    if (release < ClusterVersion.PREVIOUS) {
+      throw new CommandException(ClusterVersion.tooOld(process, release));
+    }
   }
 
   /** A supervisor, or the watchdog of a slow node, goes on after this wait has ended. */

@@ -107,6 +107,14 @@ public final class StatusText {
                 + (Boolean.TRUE.equals(metadata.embedded()) ? " (in this mount's process)" : "")
                 + replicas(metadata)
             : "does not answer: " + metadata.error());
+    NodeStatus.Version version = metadata.version();
+    if (version != null && !version.heldBackBy().isEmpty()) {
+      line(
+          out,
+          "upgrade",
+          "the cluster works as %s, and waits for %s"
+              .formatted(version.release(), String.join(", ", version.heldBackBy())));
+    }
     line(out, "requests", "from the kernel by " + node.transport());
     line(out, "files here", "served " + node.filesAtHome());
     if (node.compiler() != null) {

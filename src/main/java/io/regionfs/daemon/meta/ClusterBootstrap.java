@@ -2,7 +2,9 @@ package io.regionfs.daemon.meta;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ReplicaCalls;
+import io.regionfs.client.OlderProcesses;
 import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.AdministrationReply;
@@ -63,6 +65,11 @@ public final class ClusterBootstrap implements RpcHandler {
    */
   public @Nullable ReplicaIdentity attempt() throws InterruptedException {
     Map<Integer, AdministrationReply> answers = ask();
+    String older = refusalOfOlder(answers);
+    if (!older.isEmpty()) {
+      state = older;
+      throw new CommandException(older);
+    }
     BootstrapDecision.Conclusion conclusion = introduction.conclude(answers, greetedByFounder);
     if (!conclusion.refusal().isEmpty()) {
       state = conclusion.refusal();
@@ -74,6 +81,27 @@ public final class ClusterBootstrap implements RpcHandler {
       say("has a new disk, and rejoins its cluster under a new number");
     }
     return conclusion.member();
+  }
+
+  /** As a leader, this replica would cut off the hosts that are too old for it. */
+  private String refusalOfOlder(Map<Integer, AdministrationReply> answers)
+      throws InterruptedException {
+    for (AdministrationReply answer : answers.values()) {
+      String refusal = OlderProcesses.refusalOf(answer);
+      RpcClient replica = others.get(answer.getId());
+      boolean takesAnyHost = answer.getRelease() == 0 && answer.getLeader() == answer.getId();
+      if (refusal.isEmpty() && takesAnyHost && replica != null) {
+        try {
+          refusal = OlderProcesses.refusalOfHosts(replica);
+        } catch (RpcException e) {
+          LOG.debug("Replica {} does not list the hosts: {}", answer.getId(), e.getMessage());
+        }
+      }
+      if (!refusal.isEmpty()) {
+        return refusal;
+      }
+    }
+    return "";
   }
 
   /**
@@ -192,6 +220,7 @@ public final class ClusterBootstrap implements RpcHandler {
                       .addAllVoters(introduction.peers().messages())
                       // A replica that was a member before may have acknowledged log entries.
                       .setLastLogIndex(introduction.own().clusterId().isEmpty() ? 0 : 1)
+                      .setRelease(ClusterVersion.LATEST)
                       .setTrouble(state))
               .build());
     } else {

@@ -98,6 +98,9 @@ final class Commands {
    * @param touched the inodes that the command may change, as far as this node knows them
    */
   Reply send(Operation.Builder operation, @Nullable InodeId... touched) {
+    if (!self.equals(NodeId.NONE)) {
+      calls.gate(operation); // in a delegated directory, it is applied before it is sent
+    }
     List<InodeId> inodes = distinct(touched);
     cache.change(inodes);
     try {

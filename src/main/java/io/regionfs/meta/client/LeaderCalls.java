@@ -1,9 +1,11 @@
 package io.regionfs.meta.client;
 
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.MetadataProtocol;
 import io.regionfs.meta.Revision;
+import io.regionfs.meta.VersionGate;
 import io.regionfs.meta.client.LeaderSearch.Target;
 import io.regionfs.model.AbsentHolderException;
 import io.regionfs.model.Errno;
@@ -14,6 +16,7 @@ import io.regionfs.model.StaleLayoutException;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.OpenSession;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Sender;
@@ -26,6 +29,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -59,6 +63,9 @@ final class LeaderCalls implements AutoCloseable {
   private volatile String clusterId = "";
   private volatile Sender sender = Sender.getDefaultInstance();
   private volatile boolean closed;
+
+  /** As the leader has last named it. It may have risen since. */
+  private final AtomicInteger clusterVersion = new AtomicInteger(ClusterVersion.PREVIOUS);
 
   /** No call is repeated after this time ({@link Environment#nanos}); null: there is no limit. */
   private volatile @Nullable Long lastAttempts;
@@ -100,6 +107,26 @@ final class LeaderCalls implements AutoCloseable {
   /** Sets the id of the cluster. Replicas of another cluster refuse to open a session. */
   void cluster(String id) {
     clusterId = id;
+  }
+
+  int clusterVersion() {
+    return clusterVersion.get();
+  }
+
+  /** Passes an operation through the {@link VersionGate}. Throws FsException if that refuses it. */
+  void gate(Operation.Builder operation) {
+    if (clusterVersion.get() >= ClusterVersion.LATEST) {
+      return;
+    }
+    Operation asked = operation.build();
+    Operation passed;
+    try {
+      passed = VersionGate.pass(asked, clusterVersion.get());
+    } catch (FsException refusal) {
+      ask(Request.newBuilder().setPing(Ping.getDefaultInstance())); // brings the present version
+      passed = VersionGate.pass(asked, clusterVersion.get());
+    }
+    operation.clear().mergeFrom(passed);
   }
 
   AbandonedCommands abandoned() {
@@ -155,7 +182,7 @@ final class LeaderCalls implements AutoCloseable {
     if (open != null && open.isOpen()) {
       request.setClientId(open.id()).setAcknowledged(open.sequences().acknowledged());
     }
-    return request.setVersion(MetadataProtocol.VERSION).setSender(sender).build();
+    return MetadataProtocol.stamp(request).setSender(sender).build();
   }
 
   /**
@@ -173,6 +200,9 @@ final class LeaderCalls implements AutoCloseable {
       while (true) {
         Attempts attempts = new Attempts(environment.nanos());
         ClientSession open = openSession(attempts.start);
+        if (request.hasOperation()) {
+          gate(request.getOperationBuilder());
+        }
         Reply reply = send(open, request, attempts);
         if (!reply.getNoSession()) {
           return reply;
@@ -197,8 +227,7 @@ final class LeaderCalls implements AutoCloseable {
     long sequence = sequences.begin();
     CompletableFuture<Void> decided = null;
     try {
-      request
-          .setVersion(MetadataProtocol.VERSION)
+      MetadataProtocol.stamp(request)
           .setSender(sender)
           .setRevision(Revision.LATEST)
           .setClientId(open.id())
@@ -235,8 +264,7 @@ final class LeaderCalls implements AutoCloseable {
    */
   @Nullable Reply outcomeOf(long client, long sequence) {
     Request.Builder probe =
-        Request.newBuilder()
-            .setVersion(MetadataProtocol.VERSION)
+        MetadataProtocol.stamp(Request.newBuilder())
             .setSender(sender)
             .setRevision(Revision.LATEST)
             .setClientId(client)
@@ -389,6 +417,9 @@ final class LeaderCalls implements AutoCloseable {
       Reply reply = client.call(request, within, () -> search.isDeposed(asked, start));
       if (isAnswer(reply)) {
         search.answered(asked, reply);
+        if (reply.getClusterVersion() != 0) {
+          clusterVersion.accumulateAndGet(reply.getClusterVersion(), Math::max);
+        }
       } else {
         attempts.maybeDone = true; // it may have been the leader when it received the command
       }

@@ -41,8 +41,7 @@ final class LeaderSearch implements AutoCloseable {
 
   private static final Duration QUESTION_DEADLINE = Duration.ofSeconds(1);
   private static final Request WHO_LEADS =
-      Request.newBuilder()
-          .setVersion(MetadataProtocol.VERSION)
+      MetadataProtocol.stamp(Request.newBuilder())
           .setAdministration(Administration.newBuilder().setStatus(Ping.getDefaultInstance()))
           .build();
 

@@ -1,6 +1,7 @@
 package io.regionfs.meta.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.EvictionCalls;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Block;
@@ -266,6 +267,7 @@ public final class Membership implements AutoCloseable {
             .setPageBytes(identity.pageBytes == Block.BYTES ? 0 : identity.pageBytes)
             .setIncarnation(incarnation)
             .setLostLeases(lostLeases.get())
+            .setRelease(ClusterVersion.LATEST)
             .setVersion(Release.version());
     if (identity.site != null) {
       node.setSite(identity.site);

@@ -509,7 +509,14 @@ public final class MetadataClient implements Metadata {
         report.getCommands(),
         report.getQueries(),
         report.getUptimeSeconds(),
-        report.getLocks());
+        report.getLocks(),
+        report.getClusterVersion(),
+        report.getHeldBackByList());
+  }
+
+  /** As the leader has last named it: see {@link io.regionfs.meta.ClusterVersion}. */
+  public int clusterVersion() {
+    return calls.clusterVersion();
   }
 
   /** The number of inodes of which answers are cached under leases. */

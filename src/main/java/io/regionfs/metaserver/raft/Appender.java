@@ -137,7 +137,7 @@ final class Appender {
     private byte[] bytes() {
       Batch.Builder batch = Batch.newBuilder();
       proposals.forEach(proposal -> batch.addCommands(proposal.command));
-      return batch.build().toByteArray();
+      return EntryFormat.bytes(batch.build());
     }
 
     int size() {

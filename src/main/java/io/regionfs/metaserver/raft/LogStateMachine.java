@@ -10,7 +10,6 @@ import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.regionfs.metaserver.log.ReplicaGroup.Verified;
 import io.regionfs.metaserver.raft.Appender.Applied;
 import io.regionfs.metaserver.raft.Appender.Entry;
@@ -93,10 +92,11 @@ final class LogStateMachine extends StateMachineAdapter {
   private boolean apply(Iterator entries) {
     Batch batch;
     try {
-      batch = Batch.parseFrom(entries.getData());
-    } catch (InvalidProtocolBufferException e) {
+      batch = EntryFormat.parse(entries.getData());
+    } catch (IOException e) {
       entries.setErrorAndRollback(
-          1, new Status(RaftError.EIO, "entry %d is no batch of commands", entries.getIndex()));
+          1,
+          new Status(RaftError.EIO, "stopped at entry %d: %s", entries.getIndex(), e.getMessage()));
       return false;
     }
     betweenEntries.lock();

@@ -6,6 +6,7 @@ import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.error.RaftError;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.metaserver.log.ReplicaGroup;
 import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.raft.RaftOptions.Role;
@@ -58,6 +59,7 @@ final class ReplicaMembership {
     AdministrationReply.Builder status =
         AdministrationReply.newBuilder()
             .setVersion(Release.version())
+            .setRelease(ClusterVersion.LATEST)
             .setClusterId(options.clusterId())
             .setId(options.id())
             .setTerm(leaders.known().term())

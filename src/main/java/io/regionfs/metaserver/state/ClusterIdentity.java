@@ -1,20 +1,26 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.metaserver.state.records.Fingerprint;
+import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.metaserver.state.records.RefusedException;
 import io.regionfs.model.Errno;
+import io.regionfs.proto.AddNode;
 import io.regionfs.proto.AddReplica;
 import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The cluster's id, and every replica that the metadata service ever had, with the id of its disk.
- * Removed replicas stay in the list, so that their numbers are not used again: a replica that
- * forgot its votes under a known number could help to elect two leaders.
+ * The cluster's id and version, and every replica that the metadata service ever had, with the id
+ * of its disk. Removed replicas stay in the list, so that their numbers are not used again: a
+ * replica that forgot its votes under a known number could help to elect two leaders.
  */
 final class ClusterIdentity {
   private final TreeMap<Integer, Long> diskById = new TreeMap<>();
   private String id = "";
+
+  /** 0 until it is raised for the first time. */
+  private int version;
 
   String id() {
     return id;
@@ -32,8 +38,31 @@ final class ClusterIdentity {
     id = clusterId;
   }
 
-  void restore(String clusterId) {
+  void restore(String clusterId, int loggedVersion) {
     id = clusterId;
+    version = loggedVersion;
+  }
+
+  int version() {
+    return version;
+  }
+
+  /** EBUSY if an older node has joined since the leader has looked. */
+  void raiseVersion(int next, Nodes nodes) {
+    Nodes.Member older = nodes.livingWithout(node -> ClusterVersion.releaseOf(node) >= next);
+    if (older != null) {
+      throw new RefusedException(Errno.EBUSY, older.identity().getName() + " is older");
+    }
+    version = Math.max(version, next);
+  }
+
+  /** EPROTONOSUPPORT if the version has risen since the leader has admitted the node. */
+  void checkRelease(AddNode node) {
+    int release = ClusterVersion.releaseOf(node);
+    if (release < version) {
+      throw new RefusedException(
+          Errno.EPROTONOSUPPORT, "the cluster's version has risen to " + version + " meanwhile");
+    }
   }
 
   /** EXDEV if the client belongs to another cluster. */
@@ -74,6 +103,9 @@ final class ClusterIdentity {
 
   void addTo(Fingerprint print) {
     print.add(id);
+    if (version != 0) {
+      print.add(version);
+    }
     diskById.forEach((replica, disk) -> print.add(replica).add(disk));
   }
 }

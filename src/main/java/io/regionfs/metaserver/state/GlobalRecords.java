@@ -19,7 +19,10 @@ import java.util.List;
 /** The small parts of a snapshot: everything except inodes, names and dead inodes. */
 final class GlobalRecords {
   /** The version of the snapshot's format, and of the way its fingerprint is computed. */
-  static final int VERSION = 1;
+  static final int VERSION = 2;
+
+  /** The format without a cluster's version, which is the only one that 0.9.0 reads. */
+  static final int FIRST_VERSION = 1;
 
   private GlobalRecords() {}
 
@@ -69,8 +72,10 @@ final class GlobalRecords {
   }
 
   private static SnapshotHeader header(Namespace namespace) {
+    int clusterVersion = namespace.cluster().version();
     return SnapshotHeader.newBuilder()
-        .setVersion(VERSION)
+        .setVersion(clusterVersion == 0 ? FIRST_VERSION : VERSION)
+        .setClusterVersion(clusterVersion)
         .setLastStamp(namespace.lastStamp())
         .setCommands(namespace.commands())
         .setLastInode(namespace.lastInode())

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Messages;
@@ -129,7 +130,7 @@ public final class Namespace {
     commands = header.getCommands();
     inodes.setLastId(header.getLastInode());
     nodes.restore(header.getLastNode(), header.getNodesVersion());
-    cluster.restore(header.getClusterId());
+    cluster.restore(header.getClusterId(), header.getClusterVersion());
     inodes.quotas().setVersion(header.getQuotasVersion());
   }
 
@@ -249,6 +250,10 @@ public final class Namespace {
       case END_SESSIONS -> endSessions(operation.getEndSessions());
       case FOUND -> found(operation.getFound(), now);
       case ADD_REPLICA -> addReplica(operation.getAddReplica());
+      case RAISE_VERSION -> {
+        cluster.raiseVersion(operation.getRaiseVersion(), nodes);
+        yield FixedReplies.DONE;
+      }
       case DELEGATED -> journalBackups.run(operation.getDelegated(), now.revision());
       case RESERVE_INODES -> reserve(operation.getReserveInodes());
       case ACQUIRE_INODES -> {
@@ -281,6 +286,7 @@ public final class Namespace {
 
   /** Adds a node. Opens from before its restart end here, unless it has taken over its mount. */
   private Reply addNode(AddNode node, Stamp now) {
+    cluster.checkRelease(node);
     Nodes.Member member = nodes.add(node.toBuilder().clearResumption().build(), now);
     JoinReply.Builder joined = JoinReply.newBuilder().setNode(member.id());
     if (node.hasResumption()) {
@@ -542,6 +548,11 @@ public final class Namespace {
   /** The time of the last command, in nanoseconds since 1970. */
   public long lastStamp() {
     return lastStamp;
+  }
+
+  /** See {@link ClusterVersion}. */
+  public int clusterVersion() {
+    return ClusterVersion.inForce(cluster.version());
   }
 
   /** Empty until the cluster was founded. */

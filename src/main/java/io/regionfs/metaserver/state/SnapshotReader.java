@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.metaserver.state.records.Directory;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
@@ -132,7 +133,11 @@ final class SnapshotReader {
   }
 
   private void begin(SnapshotHeader first) throws IOException {
-    if (first.getVersion() != GlobalRecords.VERSION) {
+    if (first.getClusterVersion() > ClusterVersion.LATEST) {
+      throw new IOException(ClusterVersion.unknown(first.getClusterVersion()));
+    }
+    if (first.getVersion() < GlobalRecords.FIRST_VERSION
+        || first.getVersion() > GlobalRecords.VERSION) {
       throw new IOException(
           "the snapshot has format version "
               + first.getVersion()

@@ -43,6 +43,16 @@ public final class NodeClients implements AutoCloseable {
     return client.call(request, deadline);
   }
 
+  /** Calls a replica of the service. */
+  @SuppressWarnings("MustBeClosedChecker") // closed with this object
+  Reply call(InetSocketAddress replica, Request request, Duration deadline)
+      throws RpcException, InterruptedException {
+    if (closed) {
+      throw new RpcException(RpcException.Outcome.NOT_SENT, "the service is closed");
+    }
+    return clients.computeIfAbsent(replica, transport::client).call(request, deadline);
+  }
+
   /** Uses a new connection: an old one to a host that has lost power would only be silent. */
   Reply ping(AddNode node, Duration deadline) throws RpcException, InterruptedException {
     try (RpcClient client = transport.client(Messages.address(node.getRpcAddress()))) {

@@ -3,6 +3,7 @@ package io.regionfs.metaserver.term;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
+import io.regionfs.meta.VersionGate;
 import io.regionfs.metaserver.log.LogFailureException;
 import io.regionfs.metaserver.log.LogFullException;
 import io.regionfs.metaserver.log.ReplicatedLog;
@@ -10,6 +11,7 @@ import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
 import io.regionfs.metaserver.state.commands.FixedReplies;
 import io.regionfs.model.ChangeTimes;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
@@ -82,7 +84,9 @@ public final class Proposals {
             .setClientId(request.getClientId())
             .setSequence(request.getSequence())
             .setAcknowledged(request.getAcknowledged())
-            .setRevision(Math.min(request.getRevision(), Revision.LATEST))
+            .setRevision(
+                Math.min(
+                    request.getRevision(), VersionGate.revision(term.names().clusterVersion())))
             .setOperation(operation);
     CompletableFuture<Reply> outcome = propose(command);
     return isTaken(outcome)
@@ -117,6 +121,12 @@ public final class Proposals {
   }
 
   private CompletableFuture<Reply> propose(Command.Builder command) {
+    try {
+      command.setOperation(VersionGate.pass(command.getOperation(), term.names().clusterVersion()));
+    } catch (FsException e) {
+      Reply gated = FixedReplies.refusal(e.errno(), String.valueOf(e.getMessage()));
+      return CompletableFuture.completedFuture(gated);
+    }
     String refusal = admission.refusal(Description.of(command.getOperation()));
     return refusal.isEmpty()
         ? sendAfterDeferred(command)

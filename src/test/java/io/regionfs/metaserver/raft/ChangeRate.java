@@ -3,6 +3,7 @@ package io.regionfs.metaserver.raft;
 import com.alipay.sofa.jraft.Node;
 import com.google.protobuf.ByteString;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.MetadataProtocol;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.metaserver.MetadataService;
@@ -117,6 +118,7 @@ public final class ChangeRate {
     long sequence = 2 + number / CALLERS;
     return Request.newBuilder()
         .setVersion(MetadataProtocol.VERSION)
+        .setRelease(ClusterVersion.LATEST)
         .setClientId(client(number))
         .setSequence(sequence)
         .setAcknowledged(sequence - 1)
@@ -129,6 +131,7 @@ public final class ChangeRate {
       Request request =
           Request.newBuilder()
               .setVersion(MetadataProtocol.VERSION)
+              .setRelease(ClusterVersion.LATEST)
               .setClientId(client(caller))
               .setSequence(1)
               .setOperation(Operation.newBuilder().setOpenSession(OpenSession.getDefaultInstance()))
