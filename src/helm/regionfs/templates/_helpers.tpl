@@ -97,3 +97,21 @@ subjects:
 {{- end }}
 {{- $names | compact | uniq | toJson }}
 {{- end }}
+
+{{/*
+Fails unless the second image is of the first one's release or of the next. Pods whose tag names no
+release find that out when they start.
+*/}}
+{{- define "regionfs.checkUpgrade" -}}
+{{- $from := regexFind ":0[.][0-9]+[.][0-9]+" (first .) | trimPrefix ":" }}
+{{- $to := regexFind ":0[.][0-9]+[.][0-9]+" (last .) | trimPrefix ":" }}
+{{- if and $from $to }}
+{{- $release := (semver $from).Minor | int }}
+{{- $steps := sub (semver $to).Minor $release | int }}
+{{- if gt $steps 1 }}
+{{- fail (printf "RegionFS %s is installed, and this is %s: a running cluster is upgraded by one release at a time. Upgrade to 0.%d.0 first" $from $to (add1 $release)) }}
+{{- else if lt $steps 0 }}
+{{- fail (printf "RegionFS %s is installed, and this is %s: a cluster cannot be downgraded. 'helm rollback' ends an upgrade that has not finished" $from $to) }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -31,3 +31,7 @@
 {{- fail (printf "these values cannot change while RegionFS is installed; keep them as they are: %s" .) }}
 {{- end }}
 {{- end }}
+
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace "regionfs-meta" | dig "spec" "template" "spec" "containers" list }}
+{{- include "regionfs.checkUpgrade" (list (first .).image (include "regionfs.image" $ | fromYaml).image) }}
+{{- end }}
