@@ -1,5 +1,6 @@
 package io.regionfs.kubernetes;
 
+import io.regionfs.meta.ClusterVersion;
 import static io.regionfs.kubernetes.KubeCluster.MOUNT;
 import static io.regionfs.kubernetes.KubeCluster.pod;
 import static io.regionfs.testing.Polling.await;
@@ -567,13 +568,14 @@ class KubernetesIT {
 
   @Test
   @Order(16)
-  void theFirstChartIsUpgradedWithItsValuesUnderPrograms() throws Exception {
+  void theLastChartIsUpgradedWithItsValuesUnderPrograms() throws Exception {
     kube.sh(
-        "ln -s " + ShellWords.quote(System.getProperty("regionfs.kubernetes.first")) + " first");
-    kube.kube("load", kube.sh("realpath first/*.oci.tar").strip());
+        "ln -s " + ShellWords.quote(System.getProperty("regionfs.kubernetes.last")) + " last");
+    kube.kube("load", kube.sh("realpath last/*.oci.tar").strip());
     kube.sh(
-        "helm install regionfs first/*.tgz -n regionfs --wait --set node.memory=256Mi,monitoring.enabled=true --set-string storageClasses.regionfs.parameters.replicas=2");
-    assertThat(kube.regionfs("--version")).contains("0.4.0");
+        "helm install regionfs last/*.tgz -n regionfs --wait --set node.memory=256Mi,monitoring.enabled=true --set-string storageClasses.regionfs.parameters.replicas=2");
+    String last = ClusterVersion.name(ClusterVersion.PREVIOUS);
+    assertThat(kube.regionfs("--version")).contains(last);
     String secret = kube.sh(SECRET);
     SteadyPods programs = new SteadyPods(kube);
     String sums =
@@ -581,13 +583,13 @@ class KubernetesIT {
             .succeeded()
             .out();
 
-    kube.sh(UPGRADE + "--wait=false"); // which also keeps the defaults of the first chart
+    kube.sh(UPGRADE + "--wait=false"); // which also keeps the defaults of the last chart
     awaitRollout();
 
-    programs.assertUnharmedBy("the upgrade from 0.4.0");
+    programs.assertUnharmedBy("the upgrade from " + last);
     assertThat(kube.regionfs("host list --json"))
         .contains(Release.version())
-        .doesNotContain("0.4.0");
+        .doesNotContain(last);
     assertThat(kube.sh(SECRET)).isEqualTo(secret);
     for (int node : kube.nodes()) {
       assertThat(kube.inPod("on-" + node, "cd /v/d; md5sum *").out()).isEqualTo(sums);
