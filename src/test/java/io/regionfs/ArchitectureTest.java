@@ -13,6 +13,7 @@ import io.regionfs.model.Errno;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -190,15 +191,13 @@ class ArchitectureTest {
           String.join(
               "|",
               "AllowanceCommands.known",
-              "Changes.(<init>|count|granted|inode|told)|Told.(inode|nodes)",
+              "Changes.(<init>|count|inode|told)|Told.(inode|nodes)",
               "Delegations.(busy|holder|isDelegated|isEmpty|isJournalOf|nodes|reservingEverything)",
               "FixedReplies.(DONE|NOTHING_REMOVED|refusal)",
               "Footprint.of",
               "Inodes.(count|countAtHome|dead|deadAfter|delegations|holderOf)",
-              "Inodes.(lockMarks|lockRights|quotas)",
-              "LegacyLockCommands.(DENIED|asksForLock|awaitedBy|has|isAnyOf|of|total)",
-              "LegacyLockRights.(holder|key|keysAmong)",
-              "LockMarks.(all|fingerprint|isEmpty|number|of)",
+              "Inodes.(lockMarks|quotas)",
+              "LockMarks.(all|number|of)",
               "LockOwner.(conflict|of)",
               "Member.(endOfLapsedWrites|id|identity|isLiving)",
               "Nodes.(all|find|hasLapsedWrites|isLiving|isNewProcess|nameOf|replacedBy)",
@@ -250,6 +249,27 @@ class ArchitectureTest {
                 .distinct())
         .isNotEmpty()
         .allMatch(READS_OF_THE_STATE.asMatchPredicate());
+  }
+
+  /** The simulator asserts that the namespace never opens this door for today's commands. */
+  @Test
+  void whatReplaysOldEntriesHasOneDoor() {
+    String state = BASE + "metaserver.state";
+    String legacy = state + ".legacy";
+    List<JavaClass> outside =
+        CLASSES.stream().filter(one -> !one.getPackageName().equals(legacy)).toList();
+    assertThat(outside).noneMatch(one -> one.getSimpleName().startsWith("Legacy"));
+    assertThat(
+            outside.stream()
+                .flatMap(user -> user.getDirectDependenciesFromSelf().stream())
+                .filter(use -> use.getTargetClass().getPackageName().equals(legacy))
+                .map(
+                    use ->
+                        use.getOriginClass().getSimpleName()
+                            + " -> "
+                            + use.getTargetClass().getSimpleName())
+                .distinct())
+        .containsExactlyInAnyOrder("Namespace -> LegacyCommands", "InodeRecords -> LegacyCommands");
   }
 
   /** The two devices have one subject each. */

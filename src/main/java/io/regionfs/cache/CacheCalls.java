@@ -101,7 +101,6 @@ public final class CacheCalls {
           call.getRestore().getInodesList().stream()
               .filter(inode -> audit.promiseRestore(new InodeId(inode)))
               .forEach(reply::addInodes);
-      // Hosts up to 0.7.0 join file by file when JOIN_ALL fails.
       case JOIN_ALL, CALL_NOT_SET ->
           throw new FsException(Errno.EOPNOTSUPP, "an unknown call to the cache");
     }
@@ -186,7 +185,7 @@ public final class CacheCalls {
   /** Fails only with EIO: the caller would take another errno for a failure of this host itself. */
   private CacheReply answer(CachedCopy copy, WantRange range, @Nullable Throwable failure) {
     boolean ready = copy.hasRange(range.getOffset(), range.getLength());
-    if (failure != null || copy.isEvicted() || !(ready || range.getKnowsAbsent())) {
+    if (failure != null || copy.isEvicted()) {
       throw new FsException(
           Errno.EIO, failure == null ? "the cached copy was evicted" : failure.toString());
     }

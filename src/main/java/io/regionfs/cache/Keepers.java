@@ -12,7 +12,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicReferenceArray;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,9 +19,7 @@ import org.jspecify.annotations.Nullable;
  * numbers of inodes and nodes, and each host gets files in proportion to its memory.
  *
  * <p>A cache that was added at a host with a disk uses only what the next job has too: the file's
- * path and size, and the hosts' names. Older hosts do not know that formula, and hosts that
- * disagree would wait for each other. So it is not used while such a host lends memory. Safe for
- * use by many threads.
+ * path and size, and the hosts' names. Safe for use by many threads.
  */
 final class Keepers {
   /** Of a file that is spread: so many that the hosts get even shares. */
@@ -33,18 +30,14 @@ final class Keepers {
   /** Larger files are spread if keepers follow the path. */
   private static final long MOST_WHOLE_BYTES = 256 << 20;
 
-  private static final Pattern OLDER_RELEASE = Pattern.compile("0\\.[0-8]\\..*");
   private static final int REMEMBERED = 4096;
 
   private final CacheHost host;
   private final FetchQueues queues;
   private final AtomicReferenceArray<@Nullable Hashed> recent =
       new AtomicReferenceArray<>(REMEMBERED);
-  private volatile Examined examined = new Examined(List.of(), false);
 
   private record Hashed(InodeId file, long pathHash) {}
-
-  private record Examined(List<ClusterNode> hosts, boolean hasOlder) {}
 
   Keepers(CacheHost host, FetchQueues queues) {
     this.host = host;
@@ -88,23 +81,7 @@ final class Keepers {
   }
 
   boolean followPath(Attributes file) {
-    return pathHashOf(file) != 0 && !hasOlderHost();
-  }
-
-  @SuppressWarnings("ReferenceEquality") // a new listing is another object
-  private boolean hasOlderHost() {
-    List<ClusterNode> hosts = host.metadata().steadyNodes();
-    Examined last = examined;
-    if (last.hosts != hosts) {
-      last =
-          new Examined(
-              hosts,
-              hosts.stream()
-                  .anyMatch(
-                      one -> one.isLender() && OLDER_RELEASE.matcher(one.version()).matches()));
-      examined = last;
-    }
-    return last.hasOlder;
+    return pathHashOf(file) != 0;
   }
 
   /**
@@ -151,7 +128,7 @@ final class Keepers {
   }
 
   private NodeId of(InodeId file, long pathHash, long span) {
-    boolean byPath = pathHash != 0 && !hasOlderHost();
+    boolean byPath = pathHash != 0;
     ClusterNode keeper = bestFor((byPath ? pathHash : file.value()) + span * SPREAD, byPath);
     return keeper == null ? host.self() : keeper.id();
   }

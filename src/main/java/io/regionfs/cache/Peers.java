@@ -85,7 +85,7 @@ final class Peers {
   /** The living hosts that can keep cached copies. */
   List<NodeId> living() {
     return metadata.steadyNodes().stream()
-        .filter(node -> node.isLender() && node.knowsLayouts())
+        .filter(node -> node.isLender())
         .map(ClusterNode::id)
         .toList();
   }

@@ -91,7 +91,7 @@ record MissingFiles(Metadata metadata, RpcTransport transport) {
     Request request =
         Request.newBuilder().setClientId(1).setHome(HomeCall.newBuilder().setCache(ask)).build();
     for (ClusterNode node : metadata.recentNodes()) {
-      if (node.isLender() && node.knowsLayouts()) {
+      if (node.isLender()) {
         try (RpcClient client = transport.clientOf(node.id(), node.rpc(), node.readOnly())) {
           restored.addAll(client.call(request, DEADLINE).getHome().getCache().getInodesList());
         } catch (RpcException e) {

@@ -47,9 +47,6 @@ import org.jspecify.annotations.Nullable;
 final class MoveControl {
   private static final Duration DEADLINE = Duration.ofSeconds(5);
 
-  /** A host has renewed its lease within this time, unless it is in trouble. */
-  private static final Duration RENEWAL = Duration.ofMillis(1500);
-
   private static final Duration REPORT = Duration.ofSeconds(8);
   private static final Duration REPORT_POLL = Duration.ofMillis(50);
 
@@ -264,9 +261,7 @@ final class MoveControl {
     while (true) {
       long waited = environment.nanos() - start;
       for (ClusterNode now : metadata.nodes()) {
-        // An older release only reports that it has no free memory.
-        boolean seemsDrained = drained && now.freeBytes() == 0 && waited > RENEWAL.toNanos();
-        boolean reported = !now.fabric().isEmpty() && (now.drained() == drained || seemsDrained);
+        boolean reported = !now.fabric().isEmpty() && now.drained() == drained;
         if (now.id().equals(host.id()) && reported) {
           return;
         }

@@ -76,9 +76,6 @@ final class ReplicaControl {
       if (node == null || !node.alive()) {
         return refusal("it is down: see 'regionfs host list'");
       }
-      if (!node.knowsLayouts()) {
-        return refusal("it keeps no cached copies: upgrade RegionFS there first");
-      }
       if (!node.isLender()) {
         return refusal("it lends no memory, so it keeps no cached copies");
       }

@@ -222,7 +222,7 @@ public interface Regions extends AutoCloseable {
    * Calls a host once for its present figures; null if it does not answer. An interrupt stays
    * pending.
    *
-   * @param host is returned if it cannot tell, because it runs an older release
+   * @param host is returned if it cannot tell
    * @param afterRemovals see {@link HostSurvey#awaitRemovals}
    */
   default @Nullable ClusterNode askLoad(ClusterNode host, boolean afterRemovals) {

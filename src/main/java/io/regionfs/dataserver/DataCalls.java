@@ -355,8 +355,7 @@ final class DataCalls {
         return findAppend(region, waiter(caller, call), call);
       }
       case RESERVE_APPEND -> {
-        return reserve(
-            region, waiter(caller, call), call.getReserveAppend(), call.getFencesTurns());
+        return reserve(region, waiter(caller, call), call.getReserveAppend());
       }
       case RENEW_TURN -> {
         region.appendTurn().renew(call.getRenewTurn());
@@ -419,10 +418,6 @@ final class DataCalls {
     if (ask.getWrite() && primary != null) {
       if (primary.isOnlyMoving() && caller.equals(NodeId.NONE) && !ask.getForwards()) {
         throw new FsException(Errno.EAGAIN, "the region is moving"); // the program would give up
-      }
-      if (!ask.getKnowsCopies()) {
-        throw new FsException(
-            Errno.EOPNOTSUPP, "the file has copies: upgrade RegionFS on the calling host first");
       }
       return HomeReplies.writtenHere(region);
     }
@@ -696,18 +691,15 @@ final class DataCalls {
   /**
    * Reserves a range at the end. The calling host keeps the turn to append. It writes the range
    * one-sided, then commits.
-   *
-   * @param fences whether the caller knows how broken turns are fenced. Other callers get no range,
-   *     and so send their bytes with a call that can be refused
    */
-  private static Reply reserve(LentRegion region, Waiter caller, long length, boolean fences) {
-    if (givesNoRange(region, length, fences)) {
+  private static Reply reserve(LentRegion region, Waiter caller, long length) {
+    if (givesNoRange(region, length)) {
       return HomeReplies.reserved(region, 0, 0); // else the caller would wait for the turn twice
     }
     takeTurn(region, caller);
     boolean reserved = false;
     try {
-      if (givesNoRange(region, length, fences)) {
+      if (givesNoRange(region, length)) {
         return HomeReplies.reserved(region, 0, 0); // nothing is to be appended one-sided
       }
       int epoch = region.slot().epoch();
@@ -723,8 +715,8 @@ final class DataCalls {
     }
   }
 
-  private static boolean givesNoRange(LentRegion region, long length, boolean fences) {
-    boolean ordered = !fences || region.changes().areOrdered();
+  private static boolean givesNoRange(LentRegion region, long length) {
+    boolean ordered = region.changes().areOrdered();
     return region.slot().isDirect() || (ordered && length != TURN_BYTES);
   }
 

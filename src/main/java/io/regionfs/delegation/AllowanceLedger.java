@@ -262,7 +262,7 @@ final class AllowanceLedger {
         .build();
   }
 
-  /** The service has committed the batch. An older service grants nothing. */
+  /** The service has committed the batch. */
   void answered(HostAllowanceList answer) {
     answered = begun;
     reserved = answer.getAllowancesCount() > 0;

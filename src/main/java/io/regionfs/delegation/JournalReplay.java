@@ -171,8 +171,7 @@ public final class JournalReplay {
     try {
       return service.send(Operation.newBuilder().setDelegated(batch));
     } catch (FsException e) {
-      // EINVAL: a service of an older version, which delegates nothing.
-      if (e.errno() != Errno.ENOENT && e.errno() != Errno.EINVAL) {
+      if (e.errno() != Errno.ENOENT) {
         throw e;
       }
       LOG.info("Commands of the last run were sent before, or came too late: {}", e.getMessage());

@@ -194,8 +194,7 @@ final class InitReply {
 
   /** The features of a mount whose INIT an earlier process has answered. */
   static HostFeatures featuresOf(MountRecords.Connection agreed) {
-    // Releases before 0.6.0 did not record the flag.
-    boolean expires = (agreed.flags() & HAS_EXPIRE_ONLY) != 0 || agreed.awaitsWriteback();
+    boolean expires = (agreed.flags() & HAS_EXPIRE_ONLY) != 0;
     return HostFeatures.ofThisProcess()
         .withOffer(HostFeature.EXPIRE_ONLY, expires)
         .withOffer(HostFeature.DIRECT_MMAP, (agreed.flags() & DIRECT_IO_ALLOW_MMAP) != 0)

@@ -97,7 +97,7 @@ final class Removal {
    * last, because its token ends with it.
    */
   private void leaveDeletedNamespace(String host) {
-    String pod = System.getenv("POD"); // the chart of 0.4.0 does not set it
+    String pod = System.getenv("POD");
     try {
       if (pod != null && unlessDenied(api::namespace).isBeingDeleted()) {
         api.removePod(Api.guardOf(host));

@@ -13,7 +13,6 @@ import java.net.InetSocketAddress;
  * @param readOnly whether it may not change anything, and lends no memory
  * @param program whether it is a program without a mount, which lends no memory
  * @param version of its program; empty if it is older than this field
- * @param knowsLayouts false for a node of a release without {@link io.regionfs.model.Layout}
  * @param drained whether it takes no new files
  */
 public record ClusterNode(
@@ -29,7 +28,6 @@ public record ClusterNode(
     boolean readOnly,
     boolean program,
     String version,
-    boolean knowsLayouts,
     boolean drained) {
 
   /**
@@ -81,7 +79,6 @@ public record ClusterNode(
         readOnly,
         program,
         version,
-        knowsLayouts,
         load.getDrained());
   }
 

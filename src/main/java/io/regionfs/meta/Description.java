@@ -18,6 +18,8 @@ public final class Description {
   public enum Trait {
     /** Only the leader gives it. A client gets EINVAL. */
     LEADER_ONLY,
+    /** Only old logs and journals have it. The leader refuses it with EINVAL. */
+    RETIRED,
     /** A node applies it by itself if it holds the command's footprint. */
     DELEGABLE,
     /** It changes its inodes, so the cache of an origin refuses it with EROFS. */

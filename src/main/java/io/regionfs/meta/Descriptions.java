@@ -9,6 +9,7 @@ import static io.regionfs.meta.Description.Trait.LEASES_FILE;
 import static io.regionfs.meta.Description.Trait.LEASE_BOUND;
 import static io.regionfs.meta.Description.Trait.LOCKS;
 import static io.regionfs.meta.Description.Trait.RACES;
+import static io.regionfs.meta.Description.Trait.RETIRED;
 import static io.regionfs.meta.Description.Trait.SHOWS_NOTHING;
 import static io.regionfs.meta.Description.Trait.USES_RESERVE;
 import static io.regionfs.meta.Description.Trait.WRITES;
@@ -24,7 +25,6 @@ import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Link;
-import io.regionfs.proto.LockKind;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Remove;
@@ -96,18 +96,15 @@ final class Descriptions {
           it.with(LEADER_ONLY, SHOWS_NOTHING, USES_RESERVE);
       case FORGET_NODE, OPEN_SESSION, FOUND, ADD_REPLICA -> it.with(SHOWS_NOTHING, USES_RESERVE);
 
-      // Only older logs and nodes have these.
-      case LOCK ->
-          locks(op.getLock().getInode(), it)
-              .with(op.getLock().getKind() == LockKind.LOCK_KIND_UNLOCK ? USES_RESERVE : GROWS);
-      case CANCEL_LOCK -> locks(op.getCancelLock().getInode(), it).with(USES_RESERVE);
-      case END_LOCKS -> locks(op.getEndLocks().getInode(), it).with(USES_RESERVE);
-      case TAKE_LOCK_RIGHT -> it.about(op.getTakeLockRight().getInode()).with(SHOWS_NOTHING);
-      case RETURN_LOCK_RIGHT -> it.with(SHOWS_NOTHING, USES_RESERVE);
-      case MOVE_FILE -> it.about(op.getMoveFile().getInode()).with(WRITES);
-      case SET_COPIES -> it.about(op.getSetCopies().getInode()).with(WRITES, USES_RESERVE);
-      case TAKE_HOME -> it.about(op.getTakeHome().getInode()).with(WRITES, USES_RESERVE);
-      case ACQUIRE -> it;
+      // Only old logs and journals have these.
+      case LOCK -> locks(op.getLock().getInode(), it).with(RETIRED);
+      case CANCEL_LOCK -> locks(op.getCancelLock().getInode(), it).with(RETIRED);
+      case END_LOCKS -> locks(op.getEndLocks().getInode(), it).with(RETIRED);
+      case TAKE_LOCK_RIGHT -> it.about(op.getTakeLockRight().getInode()).with(RETIRED);
+      case MOVE_FILE -> it.about(op.getMoveFile().getInode()).with(WRITES, RETIRED);
+      case SET_COPIES -> it.about(op.getSetCopies().getInode()).with(WRITES, RETIRED);
+      case TAKE_HOME -> it.about(op.getTakeHome().getInode()).with(WRITES, RETIRED);
+      case RETURN_LOCK_RIGHT, ACQUIRE -> it.with(RETIRED);
     };
   }
 

@@ -1,8 +1,6 @@
 package io.regionfs.meta;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Evictable;
@@ -132,7 +130,7 @@ public final class EvictionCalls {
             .setHost(host.value())
             .setBytes(bytes)
             .setInode(file == null ? 0 : file.value());
-    Reply reply = send(Operation.newBuilder().setMakeRoom(ask));
+    Reply reply = service.apply(Operation.newBuilder().setMakeRoom(ask));
     setActive(reply.hasRoom());
     return reply.getRoom();
   }
@@ -145,25 +143,17 @@ public final class EvictionCalls {
           .skip(from)
           .limit(MOST_LOST_AT_ONCE)
           .forEach(file -> lost.addInodes(file.value()));
-      Reply unused = send(Operation.newBuilder().setLostBytes(lost));
+      Reply unused = service.apply(Operation.newBuilder().setLostBytes(lost));
     }
   }
 
   /** Whether an open file that gives EIO was evicted, because its host is lost. */
   public boolean hasVanished(InodeId file) {
     return active
-        && send(Operation.newBuilder().setUnreadable(file.value())).getEvicted().getInodesCount()
+        && service
+                .apply(Operation.newBuilder().setUnreadable(file.value()))
+                .getEvicted()
+                .getInodesCount()
             > 0;
-  }
-
-  private Reply send(Operation.Builder operation) {
-    try {
-      return service.apply(operation);
-    } catch (FsException e) {
-      if (e.errno() == Errno.EINVAL) {
-        return Reply.getDefaultInstance(); // an older service, which evicts nothing
-      }
-      throw e;
-    }
   }
 }

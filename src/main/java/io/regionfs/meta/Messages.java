@@ -374,7 +374,6 @@ public final class Messages {
         message.getReadOnly(),
         message.getProgram(),
         message.getVersion(),
-        message.getKnowsLayouts(),
         message.getDrained());
   }
 

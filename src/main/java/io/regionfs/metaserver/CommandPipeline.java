@@ -14,7 +14,6 @@ import io.regionfs.metaserver.members.ReplacedProcesses;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.QuotaEntrants;
 import io.regionfs.metaserver.state.commands.FixedReplies;
-import io.regionfs.metaserver.state.commands.LegacyLockCommands;
 import io.regionfs.metaserver.state.records.Changes;
 import io.regionfs.metaserver.term.Proposals;
 import io.regionfs.model.Errno;
@@ -29,7 +28,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -224,9 +222,6 @@ final class CommandPipeline {
     return switch (call.command.operation().getOperationCase()) {
       case ACQUIRE_INODES -> chooseInodes(call);
       case END_EXPORT -> leader.exports.recallNamesOf(call.command.subject());
-      // Only older nodes ask for these.
-      case ACQUIRE -> completedFuture(leader.acquisitions.refusalOfTree());
-      case TAKE_LOCK_RIGHT -> call.earlierReplyOr(LegacyLockCommands.DENIED);
       default -> NOW;
     };
   }
@@ -248,8 +243,7 @@ final class CommandPipeline {
     }
     AcquireInodes.Builder chosen = asked.toBuilder().clearInodes().addAllInodes(inodes);
     call.command = Description.of(Operation.newBuilder().setAcquireInodes(chosen).build());
-    Stream<Long> needed = asked.getInodesList().stream().filter(inodes::contains);
-    return leader.delegations.recall(names.inodes().lockRights().keysAmong(needed));
+    return NOW;
   }
 
   private CompletableFuture<?> checkCaller(Call call) {
@@ -313,10 +307,7 @@ final class CommandPipeline {
     if (refusal != null) {
       return completedFuture(refusal);
     }
-    Operation operation = call.command.operation();
-    return LegacyLockCommands.asksForLock(operation)
-        ? leader.locks.logged().propose(operation, judged -> propose(call, judged))
-        : propose(call, leader.evictions.withReserves(operation));
+    return propose(call, leader.evictions.withReserves(call.command.operation()));
   }
 
   /** A command may have waited here for longer than its process has lived. */

@@ -231,7 +231,7 @@ final class LeaderState {
     exports.applied(command.getOperation());
     absent.applied(command.getOperation());
     evictions.applied(command, reply, changes);
-    locks.applied(command.getOperation(), reply, seen.granted());
+    locks.applied(command.getOperation(), reply);
     if (command.getOperation().hasDelegated()) {
       recallDirectoriesIfShort();
     }

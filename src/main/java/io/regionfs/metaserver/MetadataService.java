@@ -156,9 +156,7 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
         "locks",
         "Locked ranges of files, and requests that wait for theirs",
         this,
-        s ->
-            s.ofLeader(leader -> leader.locks.count())
-                + s.replica.<Integer>read(names -> names.locks().total()));
+        s -> s.ofLeader(leader -> leader.locks.count()));
   }
 
   /** 0 if this replica does not lead. */

@@ -153,7 +153,8 @@ final class RequestRouter {
 
   private CompletableFuture<Reply> operation(LeaderState now, Request request) {
     Description command = Description.of(request.getOperation());
-    if (command.operation().getOperationCase() == OperationCase.OPERATION_NOT_SET) {
+    if (command.operation().getOperationCase() == OperationCase.OPERATION_NOT_SET
+        || command.is(Trait.RETIRED)) {
       return refuse(Errno.EINVAL, "unknown operation");
     }
     if (command.is(Trait.LEADER_ONLY)) {
@@ -180,10 +181,7 @@ final class RequestRouter {
   private CompletableFuture<Reply> membership(
       LeaderState now, Request request, Membership membership) {
     return switch (membership.getMembershipCase()) {
-      case JOIN ->
-          now.members
-              .join(request)
-              .thenApply(reply -> now.locks.logged().withPlaces(membership.getJoin(), reply));
+      case JOIN -> now.members.join(request);
       // The barrier prevents a replica that was deposed before the call from renewing a lease.
       case RENEW ->
           now.proposals
@@ -224,7 +222,7 @@ final class RequestRouter {
             .setClusterId(now.members.clusterId())
             .setLeader(options.name())
             .setInodes(now.term.names().inodes().count())
-            .setLocks(now.locks.count() + (long) now.term.names().locks().total())
+            .setLocks(now.locks.count())
             .setClusterVersion(now.term.names().clusterVersion())
             .addAllHeldBackBy(now.upgrade.heldBackBy())
             .setCommands(commands)

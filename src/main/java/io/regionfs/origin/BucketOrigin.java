@@ -36,9 +36,6 @@ final class BucketOrigin implements Origin, AutoCloseable {
   /** A call holds its thread and its place in a connection for so long. */
   private static final Duration SLICE = Duration.ofMillis(500);
 
-  /** The silence, and the slice, for nodes of 0.6.0. They give a call up after 10 s. */
-  private static final Duration LEGACY_WAIT = Duration.ofSeconds(9);
-
   private static final Duration LONGEST_PROBE = Duration.ofMinutes(1);
 
   /** For so long reads wait for keys, which may be on their way after a renewal or a restart. */
@@ -138,10 +135,9 @@ final class BucketOrigin implements Origin, AutoCloseable {
   @Override
   public boolean read(CacheRecord cache, Origin.File file, OriginRead range, ReadSink sink) {
     try (BucketDownloads.Download download = downloadOf(file, range)) {
-      StoredObject stored =
-          download.await(range.getLength(), sink, isLegacy(range) ? LEGACY_WAIT : SLICE);
+      StoredObject stored = download.await(range.getLength(), sink, SLICE);
       if (stored == null) {
-        throw running(range);
+        throw running();
       }
       onAnswer();
       if (stored.etag().isEmpty()) {
@@ -177,7 +173,7 @@ final class BucketOrigin implements Origin, AutoCloseable {
       probeSoon(key);
       throw new FsException(Errno.EAGAIN, String.valueOf(failed.getMessage()), failed);
     }
-    Duration silence = isLegacy(range) ? LEGACY_WAIT : Duration.ofMillis(range.getSilenceMillis());
+    Duration silence = Duration.ofMillis(range.getSilenceMillis());
     ReadableBucket bucket = clientWith(new Patience(silence, 1, PATIENCE));
     download =
         downloads.begin(
@@ -185,18 +181,13 @@ final class BucketOrigin implements Origin, AutoCloseable {
             range,
             bucket.reader(key, null, range.getOffset(), BucketDownloads.endOf(range)));
     if (download == null) {
-      throw running(range);
+      throw running();
     }
     return download;
   }
 
-  private static boolean isLegacy(OriginRead range) {
-    return range.getSilenceMillis() <= 0;
-  }
-
-  private static FsException running(OriginRead range) {
-    return new FsException(
-        isLegacy(range) ? Errno.EAGAIN : Errno.EBUSY, "its request is still running");
+  private static FsException running() {
+    return new FsException(Errno.EBUSY, "its request is still running");
   }
 
   /** Finds out whether the outage is over, so that no program has to wait for that. */

@@ -334,13 +334,9 @@ final class Failover implements AutoCloseable {
     return layout.partOf(homes.self()) < 0 ? layout.home() : steps.ownPart(layout).primary();
   }
 
-  /**
-   * An orphan is left even to a primary that has ended: {@link #replace} fences that one first. A
-   * host from before layouts would never say that it does not use the backup.
-   */
+  /** An orphan is left even to a primary that has ended: {@link #replace} fences that one first. */
   private boolean mayList(NodeId primary, Held backup) {
     return !primary.equals(NodeId.NONE)
-        && homes.node(primary).knowsLayouts()
         && (backup.home().equals(NodeId.NONE) || backup.home().equals(primary));
   }
 

@@ -174,9 +174,6 @@ final class Migration {
     if (source.equals(homes.self())) {
       return file.layout().bytesIn(part, file.size());
     }
-    if (!homes.node(source).knowsLayouts()) {
-      throw Migrations.tooOld(homes.node(source));
-    }
     primary = source;
     long size = sync(source);
     if (drained.getAsBoolean()) { // its drain may have counted on the replica that would end now

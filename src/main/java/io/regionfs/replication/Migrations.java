@@ -1,7 +1,6 @@
 package io.regionfs.replication;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Messages;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -87,15 +86,10 @@ public final class Migrations implements AutoCloseable {
           reply.setStat(Messages.settle(inode, promote(inode, to, ask.getLayoutVersion())));
       case HAND_OVER_STEP_DROP -> moving(inode).resync().replace(new NodeId(ask.getFrom()), to);
       case HAND_OVER_STEP_ABORT -> replicator.abortMove(inode);
-      case HAND_OVER_STEP_UNSPECIFIED, UNRECOGNIZED -> throw tooOld(homes.node(to));
+      case HAND_OVER_STEP_UNSPECIFIED, UNRECOGNIZED ->
+          throw new FsException(Errno.EINVAL, "no step of a move");
     }
     return reply.build();
-  }
-
-  static FsException tooOld(ClusterNode host) {
-    return new FsException(
-        Errno.EOPNOTSUPP,
-        "host " + host.name() + " moves files in an older way: upgrade RegionFS there first");
   }
 
   private PrimaryReplica moving(InodeId inode) {

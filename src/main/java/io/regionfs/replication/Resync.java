@@ -176,12 +176,10 @@ final class Resync {
    */
   boolean needsFurtherPart(long end) {
     Layout layout = hosts.homes().attributes(inode).layout();
-    List<ClusterNode> nodes = hosts.homes().recentNodes();
     long bytes = region.slot().allocatedBytes();
     return hosts.steps().isPrimaryIn(layout)
         && hosts.steps().ownPart(layout).start() == layout.lastStart()
         && region.nextData(Pages.up(end)) < 0
-        && nodes.stream().allMatch(ClusterNode::knowsLayouts)
         && findHosts(layout.wanted(), layout.hosts(), node -> node.hasRoomFor(0)).size()
             == layout.wanted()
         && findHosts(1, layout.hosts(), node -> node.hasRoomFor(bytes)).isEmpty();

@@ -22,7 +22,7 @@ public final class LockRecords {
   private static final int EXCLUSIVE = 2;
   private static final int LOST = 4;
 
-  /** The last field of a request is its place. Up to 0.4.0 it was the process. */
+  /** The last field of a request is its place. Only 0.9.0 still reads this flag. */
   private static final int PLACED = 8;
 
   private final RecordTable table;
@@ -83,8 +83,7 @@ public final class LockRecords {
 
   private Wait readWait(int slot) {
     Lock asked = read(slot);
-    return new Wait(
-        asked.owner, asked.range, (table.get(slot, 3) & PLACED) == 0 ? 0 : table.get(slot, 6));
+    return new Wait(asked.owner, asked.range, table.get(slot, 6));
   }
 
   private int write(Kind kind, Lock lock, long lastField) {

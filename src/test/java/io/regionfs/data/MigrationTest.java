@@ -207,14 +207,6 @@ class MigrationTest {
   }
 
   @Test
-  void anOldHostIsToldToUpgrade() {
-    write(ONE, ONE, 0, DATA);
-    Reply reply = ask(HandOver.newBuilder().setStepValue(1));
-    assertThat(reply.getErrno()).isEqualTo(Errno.EOPNOTSUPP.code());
-    assertThat(reply.getDetail()).contains("host " + homes.host(TWO).name, "upgrade");
-  }
-
-  @Test
   void eachPartHasItsOwnBackupAndFailsOverAlone() {
     inode = homes.declare(Layout.striped(1 << 16, List.of(ONE, TWO)).withWanted(2));
     byte[] stripe = RegionBytes.pattern(1 << 16, 4);

@@ -110,7 +110,6 @@ public final class RemoteHost implements AutoCloseable {
             false,
             false,
             "",
-            true,
             false);
   }
 
@@ -195,7 +194,6 @@ public final class RemoteHost implements AutoCloseable {
                   false,
                   false,
                   "",
-                  true,
                   false);
             });
   }

@@ -307,12 +307,6 @@ class HomeHandlerTest {
   }
 
   @Test
-  void anOlderReleaseGetsNoRangeThatItCouldWriteLate() throws Exception {
-    client.ask(HomeCallSender.attach(5, true));
-    assertThat(client.ask(to(5).setReserveAppend(50_000)).getAppend().getToken()).isZero();
-  }
-
-  @Test
   void aTurnIsBrokenUntilOneIsSettled() throws Exception {
     client.ask(HomeCallSender.attach(5, true));
     for (boolean settled : new boolean[] {false, true}) {

@@ -16,7 +16,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Query;
-import io.regionfs.proto.Reply;
 import io.regionfs.simulation.Consensus.Room;
 import io.regionfs.simulation.NodeHost;
 import java.util.ArrayList;
@@ -257,31 +256,6 @@ class OpensUnderLeasesTest extends DelegationScript {
       removedThere.fsync(false);
     }
     await(() -> !exists(first) && !exists(second));
-  }
-
-  @Test
-  void anOlderServiceIsToldOfEveryOpen() {
-    OpenFile open = openSilently(reader, file);
-    long commits = commits();
-    var unused =
-        cluster.network.intercept(
-            (call, responder, next) ->
-                next.handle(call.request(), reply -> responder.reply(ofOlderService(reply))));
-    await(() -> commits() > commits);
-    RegionFileSystem late = add(ALWAYS_ASKS).files();
-    lease(late, file);
-    long before = commits();
-    late.open(file, O_RDONLY, CALLER).close();
-    assertThat(commits()).isEqualTo(before + 2);
-    open.close();
-  }
-
-  private static Reply ofOlderService(Reply reply) {
-    return reply.hasRenewed()
-        ? reply.toBuilder()
-            .setRenewed(reply.getRenewed().toBuilder().clearAllowsLeasedOpens())
-            .build()
-        : reply;
   }
 
   /** Threads of three nodes open, remove and replace the same files, while leaders change. */

@@ -8,11 +8,9 @@ import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Link;
-import io.regionfs.proto.LockKind;
 import io.regionfs.proto.Membership;
 import io.regionfs.proto.NodeInfo;
 import io.regionfs.proto.Open;
@@ -101,23 +99,6 @@ class MetadataServiceTest extends ServiceFixture<LocalLog> {
     assertThat(command(Operation.newBuilder().setRemove(remove)).getErrno()).isZero();
     heap.setFull(false);
     assertThat(create("b").getErrno()).isZero();
-  }
-
-  @Test
-  void aFullHeapHasRoomForAThousandLocks() {
-    int node = join("a", 1).getJoined().getNode();
-    long file = Tree.inode(create("a"));
-    command(Operation.newBuilder().setOpen(Open.newBuilder().setInode(file).setNode(node)));
-    heap.setFull(true);
-    FileLock.Builder lock =
-        FileLock.newBuilder().setInode(file).setNode(node).setKind(LockKind.LOCK_KIND_SHARED);
-    for (int owner = 1; owner <= 1000; owner++) {
-      assertThat(command(Operation.newBuilder().setLock(lock.setOwner(owner))).getErrno()).isZero();
-    }
-    assertThat(Tree.errno(command(Operation.newBuilder().setLock(lock.setOwner(0)))))
-        .isEqualTo(Errno.ENOSPC);
-    lock.setOwner(1).setKind(LockKind.LOCK_KIND_UNLOCK);
-    assertThat(command(Operation.newBuilder().setLock(lock)).getErrno()).isZero();
   }
 
   @Test

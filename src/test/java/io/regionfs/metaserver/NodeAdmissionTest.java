@@ -10,9 +10,8 @@ import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Command;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
-import io.regionfs.proto.LockKind;
+import io.regionfs.proto.LockMark;
 import io.regionfs.proto.Membership;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.ProcessSite;
@@ -144,19 +143,19 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
         Operation.newBuilder()
             .setCreate(Tree.creation(ROOT, "f", FileType.FILE_TYPE_FILE).setOpenBy(1));
     long file = Tree.inode(done(send(from(1).setOperation(create))));
-    FileLock.Builder lock =
-        FileLock.newBuilder().setInode(file).setNode(1).setKind(LockKind.LOCK_KIND_EXCLUSIVE);
-    done(send(from(1).setOperation(Operation.newBuilder().setLock(lock))));
+    LockMark.Builder mark = LockMark.newBuilder().setInode(file).setNode(1).setNumber(1);
+    replica.apply(
+        Command.newBuilder().setOperation(Operation.newBuilder().setAddLockMark(mark)).build());
 
     AddNode.Builder successor = elsewhere(2).setSite(ORIGINAL.getSite());
     refused(Errno.EBUSY, join(successor, 0)); // the first call always is
     refused(Errno.EBUSY, join(successor, 0));
-    assertThat(replica.<Integer>read(names -> names.locks().total())).isEqualTo(1);
+    assertThat(replica.<Boolean>read(names -> names.inodes().lockMarks().isEmpty())).isFalse();
     answers.set(true);
     await(() -> answer(join(successor, 0)).getErrno() == 0);
     assertThat(told)
         .anyMatch(call -> call.hasIntroduction() && call.getSender().getIncarnation() == 2);
-    assertThat(replica.<Integer>read(names -> names.locks().total())).isZero();
+    assertThat(replica.<Boolean>read(names -> names.inodes().lockMarks().isEmpty())).isTrue();
   }
 
   @Test

@@ -6,9 +6,7 @@ import io.regionfs.metaserver.state.Tree;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Close;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
-import io.regionfs.proto.LockKind;
 import io.regionfs.proto.Membership;
 import io.regionfs.proto.NodeInfo;
 import io.regionfs.proto.Open;
@@ -67,24 +65,11 @@ class ReadOnlyHostsTest extends ServiceFixture<LocalLog> {
         .setOpen(Open.newBuilder().setInode(inode).setNode(node).setWrite(write));
   }
 
-  private static Operation.Builder lock(int node, long inode) {
-    return Operation.newBuilder()
-        .setLock(
-            FileLock.newBuilder()
-                .setInode(inode)
-                .setNode(node)
-                .setOwner(1)
-                .setFlock(true)
-                .setKind(LockKind.LOCK_KIND_SHARED)
-                .setLast(Long.MAX_VALUE));
-  }
-
   @Test
-  void itOpensReadsLocksAndCloses() {
+  void itOpensReadsAndCloses() {
     List<Operation.Builder> allowed =
         List.of(
             open(READER, file, false),
-            lock(READER, file),
             Operation.newBuilder()
                 .setClose(Close.newBuilder().setInode(file).setNode(READER).build()),
             Operation.newBuilder()
@@ -127,7 +112,6 @@ class ReadOnlyHostsTest extends ServiceFixture<LocalLog> {
   @Test
   void itSpeaksForNoHostThatMayWrite() {
     assertThat(ask(open(WRITER, file, false)).getErrno()).isEqualTo(Errno.EROFS.code());
-    assertThat(ask(lock(WRITER, file)).getErrno()).isEqualTo(Errno.EROFS.code());
     assertThat(join("other", true, false).getErrno()).isEqualTo(Errno.EROFS.code());
     for (Membership.Builder call :
         List.of(

@@ -40,8 +40,7 @@ class TroublesTest {
     InetSocketAddress address = InetSocketAddress.createUnresolved(name, 1);
     NodeId id = new NodeId(name.equals("a") ? 1 : 2);
     ClusterNode node =
-        new ClusterNode(
-            id, name, address, address, alive, 0, 0, 0, "", false, false, "", true, false);
+        new ClusterNode(id, name, address, address, alive, 0, 0, 0, "", false, false, "", false);
     return new Host(node, now, alive && now == null ? "does not answer" : "");
   }
 

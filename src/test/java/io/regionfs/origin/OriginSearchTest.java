@@ -29,7 +29,7 @@ class OriginSearchTest {
   private static ClusterNode host(int id) {
     InetSocketAddress none = InetSocketAddress.createUnresolved("host", 1);
     return new ClusterNode(
-        new NodeId(id), "" + id, none, none, true, 1, 0, 0, "", false, false, "", true, false);
+        new NodeId(id), "" + id, none, none, true, 1, 0, 0, "", false, false, "", false);
   }
 
   /** Each reply takes 7 s, and the limit is 35 s. An attempt is written HOST:SILENCE. */

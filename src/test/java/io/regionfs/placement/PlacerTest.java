@@ -32,7 +32,6 @@ class PlacerTest {
         false,
         false,
         "",
-        true,
         false);
   }
 

@@ -300,6 +300,7 @@ public final class Consensus {
         commitListeners.forEach(Runnable::run);
         if (scheduler.checksInvariants) {
           read(state -> state).checkInvariants();
+          assert !read(state -> state).hasMetOldEntries() : "a command of today took an old way";
         }
       }
     }

@@ -159,15 +159,4 @@ class LanesTest {
     assertThat(numbersIn(home, 2)).containsExactly(1);
     assertThat(cluster.nodes).allMatch(host -> host.node().membership().lostLeases() == 0);
   }
-
-  @Test
-  void aHomeOfAnOlderReleaseGetsOneLane() {
-    var unused =
-        cluster.network.intercept(
-            (call, responder, next) ->
-                next.handle(call.request().toBuilder().clearLane().build(), responder));
-    warmUp().close();
-    assertThat(openLanes()).containsExactly(1L);
-    assertThat(numbersIn(home, 2)).containsExactly(1);
-  }
 }

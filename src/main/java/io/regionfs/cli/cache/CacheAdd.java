@@ -70,10 +70,6 @@ record CacheAdd(
                     originInode));
     CacheRefresh refresh = new CacheRefresh(importer, cache.top());
     CacheMessages.Import done = refresh.await();
-    if (keeps
-        && done.remarks().stream().anyMatch(remark -> remark.endsWith("lead out of the origin"))) {
-      warn("a node of 0.7.0 has ignored --keep-links: upgrade it, and add the cache again");
-    }
     String cure = done.commonParent() == null ? "" : ": " + cure(origin, done.commonParent());
     if (!cure.isEmpty() && !keepLinks && done.files() == 0 && done.failed() == 0) {
       throw undo(

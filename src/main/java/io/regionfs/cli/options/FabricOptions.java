@@ -67,7 +67,7 @@ public final class FabricOptions {
   /**
    * Reaches a cluster as one of its mounts does, where the command line says nothing else.
    *
-   * @param mount the node's answer to the command "replicas"; older nodes do not tell
+   * @param mount the node's answer to the command "replicas"
    */
   public void adopt(HostMessages.ServiceAccess mount) {
     if (mount.fabric() == null) {

@@ -32,7 +32,6 @@ public final class HomeConnection {
 
   private final Connection connection;
   private final RpcClient client;
-  private final boolean knowsLayouts;
   private final KnownRound round;
   private final Window calls;
   private final Window transfers;
@@ -47,17 +46,12 @@ public final class HomeConnection {
   }
 
   HomeConnection(
-      Environment environment,
-      Connection connection,
-      RpcClient client,
-      List<RpcClient> spares,
-      boolean knowsLayouts) {
+      Environment environment, Connection connection, RpcClient client, List<RpcClient> spares) {
     this.spares =
         spares.stream().map(one -> new Spare(one, new Window(environment, CALL_PLACES))).toList();
     this.connection = connection;
     this.client = client;
     this.round = new KnownRound(environment);
-    this.knowsLayouts = knowsLayouts;
     this.calls = new Window(environment, CALL_PLACES);
     this.transfers = new Window(environment, TRANSFER_PLACES);
   }
@@ -72,11 +66,6 @@ public final class HomeConnection {
 
   RpcClient client() {
     return client;
-  }
-
-  /** As in {@link io.regionfs.meta.ClusterNode}. */
-  public boolean knowsLayouts() {
-    return knowsLayouts;
   }
 
   /**

@@ -165,7 +165,7 @@ final class HomeConnector implements AutoCloseable {
             : fabric.connect(node.data(), options.attempt());
     boolean proven = false;
     try {
-      RpcClient ticketed = introduce(node, connection, calls);
+      RpcClient ticketed = introduce(connection, calls);
       HomeConnection made =
           new HomeConnection(
               environment,
@@ -173,8 +173,7 @@ final class HomeConnector implements AutoCloseable {
               ticketed,
               ticketed.equals(calls)
                   ? spares
-                  : spares.stream().map(spare -> withTicket(spare, connection)).toList(),
-              node.knowsLayouts());
+                  : spares.stream().map(spare -> withTicket(spare, connection)).toList());
       current = made;
       proven = true;
       return made;
@@ -220,15 +219,10 @@ final class HomeConnector implements AutoCloseable {
   }
 
   /** Returns the client for the calls that belong to the connection. */
-  private RpcClient introduce(ClusterNode node, Connection connection, RpcClient calls)
+  private RpcClient introduce(Connection connection, RpcClient calls)
       throws TransferException, InterruptedException {
     ClusterMember self = transport.member();
     if (self == null) {
-      return calls;
-    }
-    if (connection.ticket() == 0) {
-      requireOnlyClaim(node);
-      noteRecords(0);
       return calls;
     }
     RpcClient ticketed = withTicket(calls, connection);
@@ -248,19 +242,6 @@ final class HomeConnector implements AutoCloseable {
 
   private static RpcClient withTicket(RpcClient calls, Connection connection) {
     return new AddressedClient(calls, Request.newBuilder().setTicket(connection.ticket()).build());
-  }
-
-  /** An older release does not say who it is. So no other living node may have its address. */
-  private void requireOnlyClaim(ClusterNode node) throws TransferException {
-    for (ClusterNode other : metadata.recentNodes()) {
-      if (other.alive() && !other.id().equals(home) && other.data().equals(node.data())) {
-        throw new TransferException(
-            Reason.DISCONNECTED, other.name() + " has the address of " + node.name());
-      }
-    }
-    if (!node.alive()) {
-      throw new TransferException(Reason.DISCONNECTED, node.name() + " is not alive");
-    }
   }
 
   @Override

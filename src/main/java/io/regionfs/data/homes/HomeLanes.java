@@ -1,6 +1,5 @@
 package io.regionfs.data.homes;
 
-import io.regionfs.model.Errno;
 import io.regionfs.proto.KeyAlias;
 import io.regionfs.proto.LaneCall;
 import io.regionfs.proto.LaneReply;
@@ -31,9 +30,7 @@ record HomeLanes(List<InetSocketAddress> addresses, RpcClient calls, Sender self
   LaneSet.First replace(List<Long> earlier, Connection first, int link, Duration deadline)
       throws TransferException, InterruptedException {
     Reply reply = call(first, LaneCall.newBuilder().addAllFence(earlier), deadline);
-    // An older release does not know the call. The request for its only lane was the fence.
-    boolean isOld = reply.getErrno() == Errno.EINVAL.code();
-    return new LaneSet.First(first, link, !isOld && answer(reply).getOwnKeys(), isOld);
+    return new LaneSet.First(first, link, answer(reply).getOwnKeys());
   }
 
   @Override

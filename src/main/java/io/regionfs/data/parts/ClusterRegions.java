@@ -254,10 +254,6 @@ public final class ClusterRegions implements Regions {
     }
   }
 
-  boolean areAllUpgraded() {
-    return metadata.recentNodes().stream().allMatch(ClusterNode::knowsLayouts);
-  }
-
   @Override
   public RegionStat stat(InodeId inode, NodeId home) {
     return stat(inode, Layout.plain(home));

@@ -91,7 +91,6 @@ final class FurtherPart {
   void add(int full, long offset, long length, List<ClusterNode> hosts) {
     require(layout.part(full).start() == last, "only its end can go on at another host");
 
-    require(regions.areAllUpgraded(), "a host needs an upgrade first");
     regions.metadata().sync(); // the file may be new in a delegated directory
     try (Region file = regions.openParts(inode, layout.withVersion(next), null)) {
       RegionStat stat = file.stat();

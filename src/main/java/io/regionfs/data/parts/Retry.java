@@ -157,7 +157,7 @@ final class Retry {
 
   private boolean askToRestore(ClusterNode node) {
     try {
-      return node.isLender() && node.knowsLayouts() && hosts.askToRestore(inode, node.id());
+      return node.isLender() && hosts.askToRestore(inode, node.id());
     } catch (FsException e) {
       if (e.errno() == Errno.EINTR) {
         throw e;

@@ -109,9 +109,8 @@ final class SizeChange {
 
   private void begin() {
     Turn.Start start = turn.start();
-    boolean raises = start.broken() && fences.allTakeTurns();
-    long least = raises ? fences.raise() : start.leastLayout();
-    settled = raises || !start.broken();
+    long least = start.broken() ? fences.raise() : start.leastLayout();
+    settled = true;
     if (least > parts.layout().version()) {
       throw fences.outdatedBy(least);
     }
@@ -226,9 +225,7 @@ final class SizeChange {
         () -> {
           fenceUpTo(end);
           for (int part = FIRST + 1; part < parts.count(); part++) {
-            if (parts.overlaps(part, size(), end)
-                && parts.size(part) > size()
-                && fences.allTakeTurns()) {
+            if (parts.overlaps(part, size(), end) && parts.size(part) > size()) {
               cut(part, size());
             }
           }
@@ -244,7 +241,7 @@ final class SizeChange {
   void free(long offset, long rangeEnd) {
     long from = Math.max(offset / KernelPage.BYTES * KernelPage.BYTES, size());
     long end = (rangeEnd + KernelPage.BYTES - 1) / KernelPage.BYTES * KernelPage.BYTES;
-    for (int each = 0; each < parts.count() && fences.allTakeTurns(); each++) {
+    for (int each = 0; each < parts.count(); each++) {
       int part = each;
       if (parts.overlaps(part, from, end)) {
         Consumer<Region> punch = at -> at.allocate(FallocateMode.PUNCH_HOLE, from, end - from);
@@ -278,13 +275,6 @@ final class SizeChange {
             .filter(part -> parts.overlaps(part, size, Long.MAX_VALUE))
             .boxed()
             .toList();
-    if (!fences.allTakeTurns()) {
-      inTime(() -> cut(FIRST, size));
-      others.stream()
-          .filter(part -> parts.size(part) > size)
-          .forEach(part -> inTime(() -> cut(part, size)));
-      return;
-    }
     if (size < size()) {
       others.forEach(part -> inTime(() -> parts.change(part, region -> region.extend(IN_DOUBT))));
     }

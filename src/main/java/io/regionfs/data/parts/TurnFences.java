@@ -39,11 +39,6 @@ final class TurnFences {
     this.inForce = new AtomicLongArray(parts.count());
   }
 
-  /** False while a node lives whose release knows neither turns nor versions. */
-  boolean allTakeTurns() {
-    return regions.areAllUpgraded();
-  }
-
   /** Ends all earlier turns. The caller has the turn, and cannot use it any more either. */
   long raise() {
     regions.metadata().sync(); // the file may be new in a delegated directory

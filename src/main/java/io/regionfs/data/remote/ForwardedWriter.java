@@ -26,9 +26,6 @@ final class ForwardedWriter {
   /** The mask of so many bytes fits one message. */
   private static final int MASKED_BYTES = 192 << 10;
 
-  /** So do that many bytes with the list of their runs, for a home that takes no masks. */
-  private static final int LISTED_BYTES = 8 << 10;
-
   private ForwardedWriter() {}
 
   /** One attempt, which may be repeated. */
@@ -52,12 +49,7 @@ final class ForwardedWriter {
   static void overwrite(Transfer transfer, long offset, ChangedBytes changed, Local local)
       throws TransferException, RpcException, InterruptedException {
     for (ChangedBytes stretch : changed.stretches(offset)) {
-      int step = CHUNK_BYTES;
-      if (stretch.hasGaps() && transfer.region().takesMasks()) {
-        step = MASKED_BYTES;
-      } else if (stretch.hasMoreRunsThan(LISTED_BYTES / 2)) {
-        step = LISTED_BYTES;
-      }
+      int step = stretch.hasGaps() ? MASKED_BYTES : CHUNK_BYTES;
       overwriteInSteps(transfer, offset, stretch, local, step);
     }
   }
@@ -68,7 +60,7 @@ final class ForwardedWriter {
     for (int at = changed.first(), end; at < changed.last(); at = changed.nextChanged(end)) {
       end = at + Math.min(step, changed.last() - at);
       ChangedBytes some = changed.within(at, end);
-      Store.Builder store = describe(some.from(at), transfer.region()).setOffset(offset + at);
+      Store.Builder store = describe(some.from(at)).setOffset(offset + at);
       int bytes = some.last() - at;
       try {
         store(transfer, store, bytes, local.plus(at));
@@ -85,19 +77,11 @@ final class ForwardedWriter {
   }
 
   /** The first changed byte has position 0. */
-  private static Store.Builder describe(ChangedBytes changed, RemoteRegionState home) {
-    Store.Builder store = Store.newBuilder();
-    if (home.takesMasks()) {
-      return store
-          .addRuns(0)
-          .addRuns(changed.last())
-          .setMask(ByteString.copyFrom(changed.maskBytes()));
-    }
-    for (int start = 0, end; start < changed.last(); start = changed.nextChanged(end)) {
-      end = changed.runEnd(start);
-      store.addRuns(start).addRuns(end);
-    }
-    return store;
+  private static Store.Builder describe(ChangedBytes changed) {
+    return Store.newBuilder()
+        .addRuns(0)
+        .addRuns(changed.last())
+        .setMask(ByteString.copyFrom(changed.maskBytes()));
   }
 
   private static void store(Transfer transfer, Store.Builder store, int bytes, Local local)

@@ -70,7 +70,7 @@ final class LeasedWrites {
       if (e.errno() == Errno.EINTR) {
         throw e;
       }
-      enough = Integer.MAX_VALUE; // the home is of an older version, or has ended
+      enough = Integer.MAX_VALUE; // the home has ended
       return null;
     } finally {
       changing.unlock();

@@ -2,8 +2,6 @@ package io.regionfs.data.remote;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.data.Changes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
 import io.regionfs.proto.AskDigests;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
@@ -36,18 +34,9 @@ final class RemoteChanges {
             .setOffset(offset)
             .setPageBytes(pageBytes)
             .setPages(ByteString.copyFrom(pages.toByteArray()));
-    HomeReply reply;
-    try {
-      reply =
-          region.untilAnswered(
-              HomeCall.newBuilder().setDigests(ask), (long) pages.cardinality() * pageBytes);
-    } catch (FsException e) {
-      // A home of 0.7.0 takes an unknown call of a read-only host for a change.
-      if (e.errno() == Errno.EOPNOTSUPP || e.errno() == Errno.EROFS) {
-        return Optional.empty();
-      }
-      throw e;
-    }
+    HomeReply reply =
+        region.untilAnswered(
+            HomeCall.newBuilder().setDigests(ask), (long) pages.cardinality() * pageBytes);
     long[] digests = new long[pages.length()];
     int page = pages.nextSetBit(0);
     for (int i = 0; i < reply.getDigestsCount() && page >= 0; i++) {

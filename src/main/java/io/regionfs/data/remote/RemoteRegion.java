@@ -309,7 +309,7 @@ final class RemoteRegion implements Region {
     // The primary passes a mask on to the backups, so it needs no lease.
     if (known != null
         && known.isWrittenByHome()
-        && !RemotePageWriter.needsMask(known, offset, changed)
+        && !RemotePageWriter.needsMask(offset, changed)
         && tryWriteByLease(
             offset, 0, place -> place.overwrite(offset, source, position, changed))) {
       return;
@@ -403,7 +403,7 @@ final class RemoteRegion implements Region {
       return untilAnswered(call, length).getOffset();
     } catch (FsException e) {
       if (e.errno() == Errno.EOPNOTSUPP) {
-        return NOT_AT_HOME; // an older release, or the homes do not reach each other
+        return NOT_AT_HOME; // the homes do not reach each other
       }
       throw e;
     }
@@ -494,13 +494,7 @@ final class RemoteRegion implements Region {
   @Override
   public void refuseLayoutsBefore(long version) {
     HomeCall.Builder call = HomeCall.newBuilder().setFence(version).setFencesTurns(true);
-    try {
-      var unused = caller.untilAnswered(home, call.setInode(inode().value()).build(), deadline(0));
-    } catch (FsException e) {
-      if (e.errno() != Errno.ESTALE) { // an older release says so if it has the fence already
-        throw e;
-      }
-    }
+    var unused = caller.untilAnswered(home, call.setInode(inode().value()).build(), deadline(0));
   }
 
   @Override

@@ -24,7 +24,6 @@ final class RemoteRegionState {
   private final int slotKey;
   private final boolean sizeSwappedByCall;
   private final long region;
-  private final boolean takesMasks;
   private volatile ExposureMap exposures = ExposureMap.EMPTY;
 
   /** The {@link io.regionfs.data.homes.KnownRound} of the exposures. It is written after them. */
@@ -47,7 +46,6 @@ final class RemoteRegionState {
     this.slotAddress = attached.getSlotAddress();
     this.slotKey = attached.getSlotKey();
     this.region = attached.getRegion();
-    this.takesMasks = attached.getTakesMasks();
     this.mayNeedCards = attached.getHasCards();
     this.sizeSwappedByCall = attached.getSizeSwap() != SizeSwap.SIZE_SWAP_ONE_SIDED;
   }
@@ -56,10 +54,7 @@ final class RemoteRegionState {
     return link;
   }
 
-  /**
-   * Tells the region from one of the same inode that has moved away from the home and back. 0 if
-   * the home is of an older version, where regions do not move.
-   */
+  /** Tells the region from one of the same inode that has moved away from the home and back. */
   long region() {
     return region;
   }
@@ -192,10 +187,5 @@ final class RemoteRegionState {
   void onCards(@Nullable Cards told) {
     cards = told;
     mayNeedCards = false; // last, so that a writer who reads this first finds the cards
-  }
-
-  /** Whether the home applies masks, which one of 0.7.0 does not. */
-  boolean takesMasks() {
-    return takesMasks;
   }
 }

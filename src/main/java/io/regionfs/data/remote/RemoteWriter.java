@@ -5,8 +5,6 @@ import io.regionfs.data.Region;
 import io.regionfs.data.Slot;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.proto.Allocate;
-import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.FurtherStripes;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
@@ -326,24 +324,10 @@ final class RemoteWriter {
     if (offset <= Slot.sizeOf(word)) {
       return word;
     }
-    HomeReply unused = transfer.call(extension(transfer, offset), offset - Slot.sizeOf(word));
+    Truncate.Builder extension = Truncate.newBuilder().setSize(offset).setExtend(true);
+    HomeReply unused =
+        transfer.call(HomeCall.newBuilder().setTruncate(extension), offset - Slot.sizeOf(word));
     return transfer.refresh();
-  }
-
-  /**
-   * A home that knows layouts, or has a striped file, can extend it. An older one would shorten a
-   * file that has grown meanwhile, so its last byte is allocated instead.
-   */
-  private HomeCall.Builder extension(Transfer transfer, long size) {
-    if (pieceBytes != 0 || transfer.region().link().knowsLayouts()) {
-      return HomeCall.newBuilder().setTruncate(Truncate.newBuilder().setSize(size).setExtend(true));
-    }
-    return HomeCall.newBuilder()
-        .setAllocate(
-            Allocate.newBuilder()
-                .setMode(AllocateMode.ALLOCATE_MODE_ALLOCATE)
-                .setOffset(size - 1)
-                .setLength(1));
   }
 
   /**

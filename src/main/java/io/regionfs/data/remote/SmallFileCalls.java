@@ -16,30 +16,19 @@ import io.regionfs.proto.ReadFiles;
 import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
-import io.regionfs.threads.Environment;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fetches whole small files from a host in one round trip, as the payload of a call. A host of
- * 0.7.0, or one without registered memory, sends them in its reply. Safe for use by many threads.
+ * Fetches whole small files from a host in one round trip, as the payload of a call. A host without
+ * registered memory sends them in its reply. Safe for use by many threads.
  */
 final class SmallFileCalls {
-  private static final long REFUSAL_NANOS = TimeUnit.MINUTES.toNanos(1);
-
   private final Homes homes;
   private final HomeClient caller;
   private final KnownCopies copies = new KnownCopies();
-
-  /**
-   * Homes that refused {@link ReadFiles}, probably because they are of an older version, and until
-   * when they are not asked again ({@link Environment#nanos}).
-   */
-  private final Map<NodeId, Long> refusing = new ConcurrentHashMap<>();
 
   SmallFileCalls(Homes homes, HomeClient caller) {
     this.homes = homes;
@@ -101,33 +90,22 @@ final class SmallFileCalls {
   /** If the call fails, the result is empty and the payload has no memory. */
   private FileBytesList call(NodeId home, ReadFiles.Builder ask, @Nullable Payload payload) {
     FileBytesList[] reply = {FileBytesList.getDefaultInstance()};
-    Long pause = refusing.get(home);
-    boolean answered =
-        (pause == null || homes.environment().nanos() - pause >= 0)
-            && homes.tryOnce(home, link -> reply[0] = call(link, home, ask, payload));
+    boolean answered = homes.tryOnce(home, link -> reply[0] = call(link, ask, payload));
     if (!answered && payload != null) {
       payload.close(); // the host may still write it
     }
     return reply[0];
   }
 
-  private FileBytesList call(
-      HomeConnection link, NodeId home, ReadFiles.Builder ask, @Nullable Payload payload)
+  private FileBytesList call(HomeConnection link, ReadFiles.Builder ask, @Nullable Payload payload)
       throws RpcException, InterruptedException {
     HomeCall call = HomeCall.newBuilder().setReadFiles(ask).build();
-    try {
-      FileBytesList reply =
-          caller
-              .once(link, call, homes.options().attemptFor(RpcTransport.MAX_CALL_BYTES), payload)
-              .getFiles();
-      count(reply, payload != null && payload.hasMemory() ? payload.capacity() : 0);
-      return reply;
-    } catch (FsException e) {
-      if (e.errno() != Errno.EAGAIN) {
-        refusing.put(home, homes.environment().nanos() + REFUSAL_NANOS);
-      }
-      throw e;
-    }
+    FileBytesList reply =
+        caller
+            .once(link, call, homes.options().attemptFor(RpcTransport.MAX_CALL_BYTES), payload)
+            .getFiles();
+    count(reply, payload != null && payload.hasMemory() ? payload.capacity() : 0);
+    return reply;
   }
 
   /** EPROTO if the reply names more bytes of a payload than the host could write. */

@@ -49,16 +49,6 @@ final class ReplicasAttribute {
   /** A host keeps at most one replica of a file. */
   private void requireHosts(Layout layout, int wanted) {
     List<ClusterNode> nodes = metadata.recentNodes();
-    for (ClusterNode node : nodes) {
-      if (!node.knowsLayouts()) {
-        throw AttributeRefusal.of(
-            Metadata.REPLICAS,
-            Errno.EINVAL,
-            "host "
-                + node.name()
-                + " does not know copies of several parts: upgrade RegionFS there first");
-      }
-    }
     int needed = layout.parts().size() * wanted;
     if (nodes.stream().filter(ClusterNode::isLender).count() < needed) {
       throw AttributeRefusal.of(

@@ -56,9 +56,6 @@ final class AllowanceCalls implements AllowanceService {
     try {
       reply = commands.send(operation);
     } catch (FsException e) {
-      if (e.errno() == Errno.EINVAL) {
-        return new Allowance(0, true, 0, false); // an older service, which has no quotas
-      }
       if (e.errno() == Errno.EBUSY) { // the part is moving
         throw new FsException(Errno.EAGAIN, String.valueOf(e.getMessage()), e);
       }

@@ -26,7 +26,7 @@ public final class CurrentReplicas {
     this.listener = listener;
   }
 
-  /** Takes a new list of {@link SocketName}s. An empty list, as of an older service, is ignored. */
+  /** Takes a new list of {@link SocketName}s. An empty list is ignored. */
   public synchronized void learn(List<String> names) {
     List<InetSocketAddress> named = names.stream().map(CurrentReplicas::parse).toList();
     if (!named.isEmpty() && !named.equals(addresses)) {

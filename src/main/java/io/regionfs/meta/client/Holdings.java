@@ -47,7 +47,7 @@ final class Holdings {
   /** For each file: whether an answer has listed it. */
   private final ConcurrentHashMap<InodeId, Boolean> files = new ConcurrentHashMap<>();
 
-  /** The last term whose leader has allowed such opens. An older service does not. */
+  /** The last term whose leader has allowed such opens. */
   private volatile long allowedTerm = -1;
 
   private volatile Consumer<List<InodeId>> listener = files -> {};
@@ -174,17 +174,12 @@ final class Holdings {
 
   /** The service has renewed the lease, and the cache has heard of the term. */
   void renewed(RenewReply reply) {
-    List<InodeId> doubtful;
-    if (reply.getAllowsLeasedOpens()) {
-      allowedTerm = reply.getTerm();
-      doubtful =
-          reply.getCountedOpensList().stream()
-              .map(InodeId::new)
-              .filter(file -> !inherited.contains(file))
-              .toList();
-    } else {
-      doubtful = List.copyOf(files.keySet()); // an older replica has taken over, and will not ask
-    }
+    allowedTerm = reply.getTerm();
+    List<InodeId> doubtful =
+        reply.getCountedOpensList().stream()
+            .map(InodeId::new)
+            .filter(file -> !inherited.contains(file))
+            .toList();
     if (!doubtful.isEmpty()) {
       listener.accept(doubtful);
     }

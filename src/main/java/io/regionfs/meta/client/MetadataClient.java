@@ -729,7 +729,7 @@ public final class MetadataClient implements Metadata {
     return commands.send(Operation.newBuilder().setChangeCache(change)).getPage().getEntriesList();
   }
 
-  /** Visits the removed files whose memory this node may still hold. An older service refuses. */
+  /** Visits the removed files whose memory this node may still hold. */
   public void forEachDead(Consumer<InodeId> visit) {
     DeadInodesQuery.Builder rest = DeadInodesQuery.newBuilder().setHome(commands.self().value());
     List<Long> dead;
@@ -791,12 +791,11 @@ public final class MetadataClient implements Metadata {
     return ask(query).getOpened().getAttributesList().stream().map(Messages::attributes).toList();
   }
 
-  /** The directories that evict. An older service has none. */
+  /** The directories that evict. */
   public List<EvictingDirectory> evictingDirectories() {
-    Reply reply = answer(Query.newBuilder().setEvictingDirectories(PING));
-    return reply.getErrno() == Errno.EINVAL.code()
-        ? List.of()
-        : LeaderCalls.checked(reply).getEvictingDirectories().getDirectoriesList();
+    return ask(Query.newBuilder().setEvictingDirectories(PING))
+        .getEvictingDirectories()
+        .getDirectoriesList();
   }
 
   /** All quotas, first those of directories. */

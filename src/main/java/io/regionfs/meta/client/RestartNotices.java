@@ -18,7 +18,7 @@ public record RestartNotices(MetadataClient metadata, long key) {
 
   private static final Logger LOG = LoggerFactory.getLogger(RestartNotices.class);
 
-  /** Gives up after one period. A service of 0.4.0 refuses the notice. */
+  /** Gives up after one period. */
   public void send() {
     Request.Builder request = Request.newBuilder();
     request.getMembershipBuilder().setRestarting(key);

@@ -206,11 +206,6 @@ public final class AcquisitionPolicy {
     return refusal(EVICTION_PAUSE.toNanos());
   }
 
-  /** A node of an older release gets only the directories that it makes. */
-  public Reply refusalOfTree() {
-    return refusal(MOST_GROWTH * firstPause);
-  }
-
   private static Reply refusal(long pauseNanos) {
     return Reply.newBuilder()
         .setAcquired(Acquired.newBuilder().setPauseMillis((int) (pauseNanos / 1_000_000)))

@@ -1,7 +1,6 @@
 package io.regionfs.metaserver.delegations;
 
 import io.regionfs.metaserver.state.commands.FixedReplies;
-import io.regionfs.metaserver.state.records.LegacyLockRights;
 import io.regionfs.metaserver.term.Term;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Operation;
@@ -22,8 +21,6 @@ import java.util.stream.Collectors;
 /**
  * Asks nodes to return delegated inodes that somebody else needs, and lets calls wait for that. An
  * inode is returned by a command of its node, after all commands that the node applied to it.
- *
- * <p>{@link LegacyLockRights} are recalled in the same way.
  *
  * <p>If inodes stay with a node that has ended, the calls fail with EIO: some names in them may be
  * known to that node only. If the log has no room for the return, they fail with ENOSPC.

@@ -53,7 +53,7 @@ public final class JournalRecalls {
 
   /**
    * Yields true when the state here has all that the holder has done up to now. False if it is
-   * silent, is of an older release, or has been started again: then only a return helps.
+   * silent or has been started again: then only a return helps.
    */
   public CompletableFuture<Boolean> recall(int holder, List<Long> looked) {
     NodeCalls calls = nodes;

@@ -7,7 +7,6 @@ import io.regionfs.metaserver.delegations.JournalRecalls;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.records.Changes;
 import io.regionfs.metaserver.state.records.Delegations;
-import io.regionfs.metaserver.state.records.LegacyLockRights;
 import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.metaserver.term.Alarm;
 import io.regionfs.metaserver.term.NodeCalls;
@@ -218,11 +217,6 @@ public final class CacheLeases {
    * @param heard the holders that have sent their journals since the query arrived
    */
   private CompletableFuture<Reply> answer(Request request, List<Integer> heard) {
-    long locked = request.getQuery().getConflictingLock().getInode();
-    if (locked != 0 && term.names().inodes().lockRights().holder(locked) != 0) {
-      return delegations.afterReturn(
-          request.getNode(), List.of(LegacyLockRights.key(locked)), () -> answer(request, heard));
-    }
     PendingChange hold = recalls.earlierTerms();
     if (hold == null) {
       Object found = attempt(term.names(), request, heard);

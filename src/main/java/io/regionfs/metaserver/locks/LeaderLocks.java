@@ -73,8 +73,7 @@ public final class LeaderLocks {
   private final Admission admission;
   private final LockClaims claims;
   private final LockAnswers answers;
-  private final LegacyLockRequests logged;
-  private final LockWaits waits;
+  private final LockWaits waits = new LockWaits();
   private final Alarm idleAlarm;
   private final Alarm unusedAlarm;
   private final Alarm deadlockAlarm;
@@ -102,14 +101,8 @@ public final class LeaderLocks {
     this.deadlockAlarm = new Alarm(term, this::endDeadlocks);
     this.claims = new LockClaims(term, nodes, this);
     this.answers = new LockAnswers(term, proposals, claims, this::mayBeAlone);
-    this.logged = new LegacyLockRequests(term, this, claims);
-    this.waits = new LockWaits(logged::awaitedBy);
     marks.all().forEach(claims::require);
     unusedAlarm.setWithin(LockProtocol.UNUSED);
-  }
-
-  public LegacyLockRequests logged() {
-    return logged;
   }
 
   /** The ranges and requests, without those of nodes that are alone with their file. */
@@ -223,13 +216,13 @@ public final class LeaderLocks {
 
   // ---- requests
 
-  LockQueue queue(long file) {
+  private LockQueue queue(long file) {
     idleAlarm.setWithin(IDLE);
     return queues.computeIfAbsent(file, LockQueue::new);
   }
 
   /** {@link #settle} must follow. */
-  Ask add(LockQueue queue, FileLock lock, Kind kind, @Nullable Holder holder) {
+  private Ask add(LockQueue queue, FileLock lock, Kind kind, @Nullable Holder holder) {
     Ask ask =
         new Ask(queue, lock, kind, lock.getPlace() != 0 ? lock.getPlace() : ++lastPlace, holder);
     if (lock.getPlace() != 0) {
@@ -244,16 +237,14 @@ public final class LeaderLocks {
   }
 
   /** {@link #settle} must follow. */
-  void remove(Ask ask) {
+  private void remove(Ask ask) {
     size -= ask.queue.asks.remove(ask) ? 1 : 0;
     waits.remove(ask);
   }
 
-  /** Answers F_GETLK, after the state machine has found no conflict. */
+  /** Answers F_GETLK, after the state machine has found the file. */
   public CompletableFuture<Reply> conflicting(FileLock lock, Reply inLog) {
-    if (inLog.getErrno() != 0
-        || inLog.getLock().hasConflicting()
-        || marks.of(lock.getInode()).isEmpty()) {
+    if (inLog.getErrno() != 0 || marks.of(lock.getInode()).isEmpty()) {
       return CompletableFuture.completedFuture(inLog);
     }
     Ask ask = add(queue(lock.getInode()), lock, Kind.TEST, null);
@@ -273,7 +264,6 @@ public final class LeaderLocks {
     if (open.isEmpty()) {
       return;
     }
-    queue.logged = logged.locksIn(queue);
     queue.complete = true;
     for (LockMark mark : marks.of(queue.file)) {
       if (!isClaimed(queue.holders.get(mark.getNode()), mark.getNumber())) {
@@ -308,16 +298,10 @@ public final class LeaderLocks {
       against.forEach(found::setConflicting);
       return Reply.newBuilder().setLock(found).build();
     }
-    boolean inLog =
-        !ask.queue.logged.isEmpty() && ask.queue.loggedAgainst(ask).findAny().isPresent();
-    if (ask.kind == Kind.WAIT
-        && !ask.queued
-        && (inLog || !against.isEmpty())
-        && waits.wouldDeadlock(ask)) {
+    if (ask.kind == Kind.WAIT && !ask.queued && !against.isEmpty() && waits.wouldDeadlock(ask)) {
       return DEADLOCK;
     }
-    // A request that is going to the log waits for logged locks there.
-    if (against.isEmpty() && (!inLog || ask.holder == null) && waits.isItsTurn(ask)) {
+    if (against.isEmpty() && waits.isItsTurn(ask)) {
       return FixedReplies.DONE;
     }
     if (ask.kind == Kind.TRY) {
@@ -376,8 +360,7 @@ public final class LeaderLocks {
     return queue.holders.size() == 1
         && !holder.asks.isEmpty()
         && queue.asks.stream().allMatch(ask -> ask.holder == holder && ask.isGranted())
-        && marks.of(queue.file).size() == 1
-        && logged.locksIn(queue).isEmpty();
+        && marks.of(queue.file).size() == 1;
   }
 
   // ---- marks
@@ -428,7 +411,7 @@ public final class LeaderLocks {
   }
 
   /** Called when a command was applied, in the same event. Nothing may be proposed here. */
-  public void applied(Operation operation, Reply reply, List<FileLock> granted) {
+  public void applied(Operation operation, Reply reply) {
     if (operation.hasExpireNode() || reply.hasJoined()) {
       int node =
           reply.hasJoined() ? reply.getJoined().getNode() : operation.getExpireNode().getNode();
@@ -444,7 +427,6 @@ public final class LeaderLocks {
     if (operation.hasAddLockMark() || operation.hasDelegated() || operation.hasAddNode()) {
       unusedAlarm.setWithin(LockProtocol.UNUSED);
     }
-    logged.applied(operation, reply, granted);
   }
 
   private void forget(LockQueue queue, Holder holder) {

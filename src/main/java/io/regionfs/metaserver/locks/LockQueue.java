@@ -23,9 +23,6 @@ final class LockQueue {
   final Map<Integer, Holder> holders = new TreeMap<>();
   final List<Ask> asks = new ArrayList<>();
 
-  /** See {@link LegacyLockRequests}. */
-  List<FileLock> logged = List.of();
-
   /** Whether each marked node has reported all that it has. Nothing is decided otherwise. */
   boolean complete;
 
@@ -128,7 +125,7 @@ final class LockQueue {
     asks.add(index, ask);
   }
 
-  /** The locks that conflict with this one, without the logged ones. */
+  /** The locks that conflict with this one. */
   List<FileLock> conflicting(FileLock lock, int most) {
     List<FileLock> found = new ArrayList<>(0);
     for (Holder holder : holders.values()) {
@@ -144,13 +141,6 @@ final class LockQueue {
       }
     }
     return found;
-  }
-
-  /** The log grants its waiting requests by itself, so they count as locks for all others. */
-  Stream<FileLock> loggedAgainst(Ask ask) {
-    return logged.stream()
-        .filter(lock -> ask.holder != null || lock.getRequest() == 0)
-        .filter(lock -> LockOwner.conflict(lock, ask.lock));
   }
 
   /** The conflicting requests that wait in front of this one. */

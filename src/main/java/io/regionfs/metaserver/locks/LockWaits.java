@@ -8,11 +8,9 @@ import java.util.Deque;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -21,14 +19,6 @@ import java.util.stream.Stream;
  */
 final class LockWaits {
   private final Map<LockOwner, Set<Ask>> byOwner = new LinkedHashMap<>();
-  private final Function<LockOwner, List<LockOwner>> logged;
-
-  /**
-   * @param logged for whom an owner waits in the log
-   */
-  LockWaits(Function<LockOwner, List<LockOwner>> logged) {
-    this.logged = logged;
-  }
 
   void add(Ask ask) {
     ask.queued = true;
@@ -64,10 +54,7 @@ final class LockWaits {
   }
 
   private static Stream<LockOwner> holdersAgainst(Ask ask) {
-    return Stream.concat(
-            ask.queue.conflicting(ask.lock, Integer.MAX_VALUE).stream(),
-            ask.queue.loggedAgainst(ask))
-        .map(LockOwner::of);
+    return ask.queue.conflicting(ask.lock, Integer.MAX_VALUE).stream().map(LockOwner::of);
   }
 
   private boolean reaches(Stream<LockOwner> from, LockOwner to, boolean throughRequests) {
@@ -76,7 +63,6 @@ final class LockWaits {
     from.filter(seen::add).forEach(open::add);
     while (!open.isEmpty() && !seen.contains(to)) {
       LockOwner owner = open.remove();
-      logged.apply(owner).stream().filter(seen::add).forEach(open::add);
       for (Ask ask : byOwner.getOrDefault(owner, Set.of())) {
         if (isEdge(ask)) {
           Stream<Ask> ahead = throughRequests ? ask.queue.ahead(ask) : Stream.empty();

@@ -153,8 +153,7 @@ final class NodeAdmission {
   }
 
   private boolean hasLocks(Holder holder) {
-    return names.inodes().lockMarks().all().anyMatch(mark -> mark.getNode() == holder.node)
-        || names.locks().isAnyOf(holder.node);
+    return names.inodes().lockMarks().all().anyMatch(mark -> mark.getNode() == holder.node);
   }
 
   private List<Integer> othersWithMemory(Holder holder) {

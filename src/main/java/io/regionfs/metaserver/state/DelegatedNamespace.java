@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Description.Trait;
@@ -62,7 +63,8 @@ public final class DelegatedNamespace {
     inodes.noteRemoved(removed);
     this.node = node;
     this.privateInodes = new PrivateInodes(inodes, node, evicting::contains);
-    AddNode.Builder identity = AddNode.newBuilder().setKnowsLayouts(true);
+    AddNode.Builder identity =
+        AddNode.newBuilder().setKnowsLayouts(true).setRelease(ClusterVersion.LATEST);
     namespace
         .nodes()
         .restore(

@@ -40,7 +40,9 @@ final class InodeRecords {
     for (SnapshotOpen open : record.getOpensList()) {
       namespace.nodes().opened(open.getNode(), inode.id);
     }
-    namespace.locks().restored(inode);
+    if (record.hasLocks()) {
+      namespace.legacy().restoreLocks(inode, record.getLocks());
+    }
     namespace.mutations().end();
   }
 

@@ -14,23 +14,23 @@ import io.regionfs.metaserver.state.commands.FixedReplies;
 import io.regionfs.metaserver.state.commands.InodeCommands;
 import io.regionfs.metaserver.state.commands.JournalBackupCommands;
 import io.regionfs.metaserver.state.commands.LayoutCommands;
-import io.regionfs.metaserver.state.commands.LegacyLayoutCommands;
-import io.regionfs.metaserver.state.commands.LegacyLockCommands;
-import io.regionfs.metaserver.state.commands.LegacyTrees;
 import io.regionfs.metaserver.state.commands.NameCommands;
+import io.regionfs.metaserver.state.commands.OldEntries.Ability;
 import io.regionfs.metaserver.state.commands.QuotaCommands;
 import io.regionfs.metaserver.state.commands.Renames;
 import io.regionfs.metaserver.state.commands.SalvageCommand;
 import io.regionfs.metaserver.state.commands.Sessions;
+import io.regionfs.metaserver.state.legacy.LegacyCommands;
 import io.regionfs.metaserver.state.records.CachedInodes;
 import io.regionfs.metaserver.state.records.Changes;
 import io.regionfs.metaserver.state.records.Directory;
 import io.regionfs.metaserver.state.records.Entry;
+import io.regionfs.metaserver.state.records.EvictionRule;
 import io.regionfs.metaserver.state.records.FileCensus;
 import io.regionfs.metaserver.state.records.Fingerprint;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
-import io.regionfs.metaserver.state.records.LegacyLockRights;
+import io.regionfs.metaserver.state.records.LockRights;
 import io.regionfs.metaserver.state.records.MutationListener;
 import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.metaserver.state.records.QuotaCheck;
@@ -42,7 +42,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
-import io.regionfs.proto.Acquire;
 import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.AddReplica;
@@ -86,25 +85,25 @@ public final class Namespace {
   private final MutationListener mutations = new MutationListener();
   private final Inodes inodes = new Inodes(mutations);
   private final Nodes nodes = new Nodes(inodes);
-  private final LegacyLockCommands locks = new LegacyLockCommands(inodes, nodes, mutations);
   private final ReplyCache replyCache = new ReplyCache();
   private final ExportCommands exports = new ExportCommands(inodes, nodes, mutations);
   private final Seals seals = new Seals(inodes, nodes);
-  private final Sessions sessions = new Sessions(inodes, nodes, locks, exports, seals);
-  private final LayoutCommands layouts = new LayoutCommands(inodes, nodes);
+  private final Sessions sessions = new Sessions(inodes, nodes, this::legacy, exports, seals);
+  private final LayoutCommands layouts = new LayoutCommands(inodes, nodes, this::legacy);
   private final InodeCommands inodeCommands = new InodeCommands(inodes, layouts, seals);
   private final QuotaCommands quotas = new QuotaCommands(inodes);
   private final AllowanceCommands allowances = new AllowanceCommands(inodes, nodes);
   private final NameCommands names =
       new NameCommands(inodes, nodes, sessions, inodeCommands, layouts, quotas);
   private final Renames renames = new Renames(inodes, quotas);
-  private final CacheCommands caches = new CacheCommands(inodes, nodes);
-  private final LegacyLayoutCommands oldLayouts = new LegacyLayoutCommands(inodes, nodes, layouts);
-  private final Queries queries = new Queries(inodes, locks, exports, allowances);
-  private final DelegatedCommands delegated = new DelegatedCommands(inodes, this::applyDelegated);
+  private final CacheCommands caches = new CacheCommands(inodes, nodes, this::legacy);
+  private final Queries queries = new Queries(inodes, exports, allowances);
+  private final DelegatedCommands delegated =
+      new DelegatedCommands(inodes, this::applyDelegated, this::legacy);
   private final JournalBackupCommands journalBackups =
-      new JournalBackupCommands(inodes, nodes, sessions, delegated);
+      new JournalBackupCommands(inodes, nodes, sessions, delegated, this::legacy);
   private final ClusterIdentity cluster = new ClusterIdentity();
+  private @Nullable LegacyCommands legacy;
   private long lastStamp;
   private long commands;
 
@@ -162,9 +161,10 @@ public final class Namespace {
     if (!held.isEmpty()) {
       return FixedReplies.delegated(held);
     }
-    if (locks.needsNewVerdict(command.getOperation())) {
+    if (command.getOperation().hasLock()
+        && legacy().needsNewVerdict(command.getOperation().getLock())) {
       return FixedReplies.delegated(
-          List.of(LegacyLockRights.key(command.getOperation().getLock().getInode())));
+          List.of(LockRights.key(command.getOperation().getLock().getInode())));
     }
     commands++;
     Stamp now =
@@ -235,7 +235,9 @@ public final class Namespace {
       case EXPORT_FILE -> exports.export(operation.getExportFile());
       case END_EXPORT -> exports.end(operation.getEndExport(), now);
       case SET_XATTR -> {
-        EvictCommand.checkNodes(nodes, operation.getSetXattr());
+        if (EvictionRule.switchesOn(operation.getSetXattr()) && nodes.hasOldMember()) {
+          legacy().require(Ability.EVICTION);
+        }
         yield inodeCommands.setXattr(operation.getSetXattr(), now);
       }
       case REMOVE_XATTR -> inodeCommands.removeXattr(operation.getRemoveXattr(), now);
@@ -270,23 +272,25 @@ public final class Namespace {
       case MAKE_ROOM, LOST_BYTES, UNREADABLE, OPERATION_NOT_SET ->
           FixedReplies.refusal(Errno.EINVAL, "unknown operation");
 
-      // Only older logs and nodes have these.
-      case LOCK, CANCEL_LOCK, END_LOCKS -> locks.run(operation);
-      case TAKE_LOCK_RIGHT -> locks.take(operation.getTakeLockRight());
-      case RETURN_LOCK_RIGHT -> sessions.takeBack(operation.getReturnLockRight());
-      case MOVE_FILE -> oldLayouts.move(operation.getMoveFile());
-      case SET_COPIES -> oldLayouts.setCopies(operation.getSetCopies());
-      case TAKE_HOME -> oldLayouts.takeHome(operation.getTakeHome());
-      case ACQUIRE -> {
-        Acquire tree = operation.getAcquire();
-        yield new LegacyTrees(inodes).acquire(tree, nodes.isLiving(tree.getNode()), now.nanos());
-      }
+      case LOCK,
+          CANCEL_LOCK,
+          END_LOCKS,
+          TAKE_LOCK_RIGHT,
+          RETURN_LOCK_RIGHT,
+          MOVE_FILE,
+          SET_COPIES,
+          TAKE_HOME,
+          ACQUIRE ->
+          legacy().run(operation, now.nanos());
     };
   }
 
   /** Adds a node. Opens from before its restart end here, unless it has taken over its mount. */
   private Reply addNode(AddNode node, Stamp now) {
     cluster.checkRelease(node);
+    if (Nodes.isOld(node)) {
+      legacy().checkJoin(node);
+    }
     Nodes.Member member = nodes.add(node.toBuilder().clearResumption().build(), now);
     JoinReply.Builder joined = JoinReply.newBuilder().setNode(member.id());
     if (node.hasResumption()) {
@@ -304,7 +308,9 @@ public final class Namespace {
       return logged;
     }
     Resumed.Builder resumed = inodes.lockMarks().resume(member.id(), kept, logged);
-    locks.handOver(member.id(), kept, resumed);
+    if (legacy != null) {
+      legacy.handOverLocks(member.id(), kept, resumed);
+    }
     return resumed.build();
   }
 
@@ -596,8 +602,16 @@ public final class Namespace {
     return mutations;
   }
 
-  public LegacyLockCommands locks() {
-    return locks;
+  LegacyCommands legacy() {
+    if (legacy == null) {
+      legacy = new LegacyCommands(inodes, nodes, sessions, layouts);
+    }
+    return legacy;
+  }
+
+  /** Whether the log, a snapshot or a journal has brought something that only old releases made. */
+  public boolean hasMetOldEntries() {
+    return legacy != null;
   }
 
   public HeldInodes held() {

@@ -5,7 +5,6 @@ import io.regionfs.meta.NameFilters;
 import io.regionfs.metaserver.state.commands.AllowanceCommands;
 import io.regionfs.metaserver.state.commands.ExportCommands;
 import io.regionfs.metaserver.state.commands.FixedReplies;
-import io.regionfs.metaserver.state.commands.LegacyLockCommands;
 import io.regionfs.metaserver.state.records.CachedInodes;
 import io.regionfs.metaserver.state.records.Directory;
 import io.regionfs.metaserver.state.records.Entry;
@@ -16,9 +15,11 @@ import io.regionfs.metaserver.state.records.RefusedException;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AttributesList;
 import io.regionfs.proto.DirectoryPage;
+import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.ListQuery;
+import io.regionfs.proto.LockReply;
 import io.regionfs.proto.LookupQuery;
 import io.regionfs.proto.NameList;
 import io.regionfs.proto.NewNames;
@@ -39,19 +40,13 @@ final class Queries {
   private static final int MOST_UNCHANGED = 30_000;
 
   private final Inodes inodes;
-  private final LegacyLockCommands locks;
   private final ExportCommands exports;
   private final AllowanceCommands allowances;
 
-  Queries(
-      Inodes inodes,
-      LegacyLockCommands locks,
-      ExportCommands exports,
-      AllowanceCommands allowances) {
+  Queries(Inodes inodes, ExportCommands exports, AllowanceCommands allowances) {
     this.allowances = allowances;
     this.exports = exports;
     this.inodes = inodes;
-    this.locks = locks;
   }
 
   Reply answer(Query query) {
@@ -63,7 +58,7 @@ final class Queries {
       case LINK_TARGET_OF -> linkTarget(query.getLinkTargetOf());
       case XATTR -> xattr(query.getXattr());
       case XATTR_NAMES_OF -> xattrNames(query.getXattrNamesOf());
-      case CONFLICTING_LOCK -> locks.conflicting(query.getConflictingLock());
+      case CONFLICTING_LOCK -> noConflict(query.getConflictingLock());
       case EXPORT_OF -> exports.exportOf(query.getExportOf());
       case EXPORTS_AT -> exports.exportsAt(query.getExportsAt(), query.getExportsAfter());
       case QUOTAS -> QuotaList.answer(inodes, query.getQuotas());
@@ -197,5 +192,14 @@ final class Queries {
       names.addAllNames(inode.xattrs.names());
     }
     return Reply.newBuilder().setNames(names).build();
+  }
+
+  /** The state has no locks. The leader adds the conflict, if there is one. */
+  private Reply noConflict(FileLock lock) {
+    if (lock.getFirst() < 0 || lock.getFirst() > lock.getLast()) {
+      throw new RefusedException(Errno.EINVAL, "not a lock");
+    }
+    Inode unused = inodes.get(lock.getInode()); // ENOENT
+    return Reply.newBuilder().setLock(LockReply.getDefaultInstance()).build();
   }
 }

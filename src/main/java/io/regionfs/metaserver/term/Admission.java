@@ -50,11 +50,7 @@ public final class Admission {
       return "at the metadata service, " + tooSmall;
     }
     long bytes = HeapNeeds.of(command);
-    boolean taken =
-        bytes == 0
-            || heap.admits(bytes)
-            || command.operation().hasDelegated()
-            || (command.operation().hasLock() && names.locks().total() < FEW_LOCKS);
+    boolean taken = bytes == 0 || heap.admits(bytes) || command.operation().hasDelegated();
     return taken ? "" : "at the metadata service, " + heap.refusal();
   }
 

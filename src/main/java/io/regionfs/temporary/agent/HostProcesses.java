@@ -282,18 +282,11 @@ final class HostProcesses {
     entry().ifPresent(node -> node.control().ask(ControlCommand.DRAIN, request));
   }
 
-  /** An older node cannot be frozen. The stage-out then relies on its second listing. */
   void freeze(boolean frozen) {
     HostMessages.Freeze request = new HostMessages.Freeze(ProcessHandle.current().pid(), frozen);
-    try {
-      entry()
-          .filter(RunningMounts.Entry::isRunning)
-          .ifPresent(node -> node.control().ask(ControlCommand.FREEZE, request));
-    } catch (CommandException e) {
-      if (!String.valueOf(e.getMessage()).contains("knows no command")) {
-        throw e;
-      }
-    }
+    entry()
+        .filter(RunningMounts.Entry::isRunning)
+        .ifPresent(node -> node.control().ask(ControlCommand.FREEZE, request));
   }
 
   private List<String> commonOptions(ClusterPlan plan, String listen, Path state) {

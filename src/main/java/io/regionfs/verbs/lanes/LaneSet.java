@@ -42,9 +42,8 @@ public final class LaneSet {
    * The connection that carries all small operations.
    *
    * @param needsAliases as {@link LanePeer#admit} returns it
-   * @param staysAlone whether the peer's release knows no lanes
    */
-  public record First(Connection connection, int link, boolean needsAliases, boolean staysAlone) {}
+  public record First(Connection connection, int link, boolean needsAliases) {}
 
   public LaneSet(Environment environment, LanedFabric fabric, LanePeer peer, First given) {
     this.environment = environment;
@@ -56,7 +55,7 @@ public final class LaneSet {
     tickets.add(given.connection.ticket());
     blocked = new boolean[lanes.length];
     for (int number = 0; number < lanes.length; number++) {
-      blocked[number] = given.staysAlone || linkOf(number) >= peer.addresses().size();
+      blocked[number] = linkOf(number) >= peer.addresses().size();
     }
   }
 

@@ -7,16 +7,15 @@ import io.regionfs.StoredState;
 import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.raft.RaftLog;
+import io.regionfs.metaserver.state.LockTable;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.DirectoryEntry;
-import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.ListQuery;
-import io.regionfs.proto.LockKind;
 import io.regionfs.proto.LockMark;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
@@ -111,11 +110,11 @@ class StoredStateTest {
         StoredState.RELEASE_0_4_0,
         state -> {
           assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_4_0);
-          assertThat(state.locks().of(2)).hasSize(3);
+          assertThat(LockTable.count(state, 2)).isEqualTo(3);
           assertThat(state.inodes().lockRights().holder(3)).isEqualTo(2);
           assertThat(state.isGone(4)).isFalse();
           assertThat(state.inodes().delegations().holder(6)).isEqualTo(1);
-          assertThat(state.locks().of(6)).hasSize(1);
+          assertThat(LockTable.count(state, 6)).isEqualTo(1);
         });
   }
 
@@ -177,6 +176,7 @@ class StoredStateTest {
           assertThat(tree(state))
               .contains("/cache/train/sparse: ", "/cache/train/index: ", "/stripes/two: ")
               .doesNotContain("left-out.tmp");
+          assertThat(state.hasMetOldEntries()).isFalse();
         });
   }
 
@@ -246,16 +246,10 @@ class StoredStateTest {
     Reply unlinked = state.query(Query.newBuilder().setAttributesOf(UNLINKED).build());
     assertThat(unlinked.getErrno()).isZero();
     assertThat(unlinked.getAttributes().getLinks()).isZero();
-    assertThat(state.query(lock(25)).getLock().getConflicting().getFirst()).isEqualTo(20);
+    assertThat(LockTable.of(state, LOCKED).getHeldList())
+        .anyMatch(lock -> lock.getFirst() == 20 && lock.getLast() >= 25);
     Reply exported = state.query(Query.newBuilder().setExportOf(EXPORTED).build());
     assertThat(exported.getExports().getExportsList()).hasSize(1);
-  }
-
-  /** Whether another node could lock this byte alone. */
-  private static Query lock(long at) {
-    FileLock.Builder lock = FileLock.newBuilder().setInode(LOCKED).setNode(2).setOwner(1);
-    lock.setKind(LockKind.LOCK_KIND_EXCLUSIVE).setFirst(at).setLast(at);
-    return Query.newBuilder().setConflictingLock(lock).build();
   }
 
   private static String expected(String name) throws IOException {

@@ -100,7 +100,6 @@ class HomeConnectorTest {
                 false,
                 false,
                 "",
-                true,
                 false);
     Metadata metadata =
         (Metadata)

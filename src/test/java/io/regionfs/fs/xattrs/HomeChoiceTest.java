@@ -73,7 +73,6 @@ class HomeChoiceTest {
             readOnly,
             false,
             "",
-            true,
             drained.contains(id)));
   }
 

@@ -26,7 +26,6 @@ class KnownNodesTest {
             false,
             false,
             "",
-            true,
             false));
   }
 

@@ -7,7 +7,7 @@ import com.google.protobuf.ByteString;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
-import io.regionfs.metaserver.state.commands.LegacyTrees;
+import io.regionfs.metaserver.state.legacy.LegacyTrees;
 import io.regionfs.metaserver.state.records.Changes;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.proto.Acquire;

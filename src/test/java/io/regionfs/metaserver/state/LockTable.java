@@ -1,17 +1,25 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.metaserver.state.records.Inode;
+import io.regionfs.metaserver.state.records.LockOwner;
+import io.regionfs.metaserver.state.records.LoggedLocks;
 import io.regionfs.proto.EndLocks;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.LockKind;
 import io.regionfs.proto.LockState;
 import io.regionfs.proto.Operation;
-import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.SnapshotLocks;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.LongStream;
 
 /** The locks of a {@link Tree} that three nodes have joined, with short names for commands. */
 public final class LockTable {
   final Tree tree;
+  private final Set<FileLock> waited = new LinkedHashSet<>();
 
   public LockTable(Tree tree) {
     this.tree = tree;
@@ -48,7 +56,11 @@ public final class LockTable {
   }
 
   public Reply lock(FileLock.Builder lock) {
-    return tree.run(Operation.newBuilder().setLock(lock));
+    Reply reply = tree.run(Operation.newBuilder().setLock(lock));
+    if (reply.getLock().getState() == LockState.LOCK_STATE_WAITING) {
+      waited.add(lock.build());
+    }
+    return reply;
   }
 
   public Reply flock(long file, int node, long owner, LockKind kind, long request) {
@@ -71,13 +83,44 @@ public final class LockTable {
                     .setFlock(flock)));
   }
 
-  /** The numbers of the requests that the last command granted. */
+  /** The numbers of the waiting requests that were granted since the last call. */
   public List<Long> granted() {
-    return tree.namespace.changes().granted().stream().map(FileLock::getRequest).toList();
+    List<FileLock> granted = waited.stream().filter(this::isHeld).toList();
+    granted.forEach(waited::remove);
+    return granted.stream().map(FileLock::getRequest).toList();
   }
 
+  private boolean isHeld(FileLock wanted) {
+    return of(tree.namespace, wanted.getInode()).getHeldList().stream()
+        .filter(
+            held ->
+                LockOwner.of(held).equals(LockOwner.of(wanted))
+                    && held.getKind() == wanted.getKind())
+        .anyMatch(
+            held -> held.getFirst() <= wanted.getFirst() && held.getLast() >= wanted.getLast());
+  }
+
+  /** The conflicting lock that begins lowest; empty if there is none. */
   public FileLock conflicting(FileLock.Builder lock) {
-    Reply reply = tree.namespace.query(Query.newBuilder().setConflictingLock(lock).build());
-    return reply.getLock().getConflicting();
+    return of(tree.namespace, lock.getInode()).getHeldList().stream()
+        .filter(held -> LockOwner.conflict(held, lock.build()))
+        .min(Comparator.comparingLong(FileLock::getFirst))
+        .orElse(FileLock.getDefaultInstance());
+  }
+
+  /** The logged locks of an inode. */
+  public static SnapshotLocks of(Namespace state, long id) {
+    Inode inode = state.inodes().find(id);
+    LoggedLocks locks = inode == null || inode.opens == null ? null : inode.opens.locks();
+    return locks == null ? SnapshotLocks.getDefaultInstance() : locks.record(id);
+  }
+
+  /** The number of an inode's ranges and requests. */
+  public static int count(Namespace state, long id) {
+    return of(state, id).getHeldCount() + of(state, id).getWaitingCount();
+  }
+
+  public static int total(Namespace state) {
+    return LongStream.rangeClosed(1, state.lastInode()).mapToInt(id -> count(state, id)).sum();
   }
 }

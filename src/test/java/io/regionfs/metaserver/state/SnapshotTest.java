@@ -157,7 +157,7 @@ class SnapshotTest {
     long after = fingerprint();
     replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
     assertThat(fingerprint()).isEqualTo(before).isNotEqualTo(after);
-    assertThat(replica.<Integer>read(namespace -> namespace.locks().total())).isEqualTo(2);
+    assertThat(replica.<Integer>read(LockTable::total)).isEqualTo(2);
     tree.history.subList(done, tree.history.size()).forEach(replica::apply);
     assertThat(fingerprint()).isEqualTo(after);
   }
@@ -202,7 +202,7 @@ class SnapshotTest {
         .writeDelimitedTo(bytes);
     assertThatThrownBy(() -> replica.restore(new ByteArrayInputStream(bytes.toByteArray())))
         .isInstanceOf(IOException.class)
-        .hasMessage("the snapshot has format version 9, this program reads version 1");
+        .hasMessage("the snapshot has format version 9, this program reads version 2");
   }
 
   @Test

@@ -34,7 +34,6 @@ class ClusterHistoryTest {
             false,
             false,
             "",
-            true,
             false);
     if (agesMillis.length == 0) {
       return new ClusterActivity.Host(node, null, "");

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Revision;
+import io.regionfs.metaserver.state.commands.OldEntries.Ability;
 import io.regionfs.metaserver.state.records.CachedInodes;
 import io.regionfs.metaserver.state.records.Directory;
 import io.regionfs.metaserver.state.records.Entry;
@@ -15,7 +16,6 @@ import io.regionfs.metaserver.state.records.Stamp;
 import io.regionfs.metaserver.state.records.Symlink;
 import io.regionfs.metaserver.state.records.Xattrs;
 import io.regionfs.model.Errno;
-import io.regionfs.proto.AddNode;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheList;
 import io.regionfs.proto.CacheOptions;
@@ -29,6 +29,7 @@ import io.regionfs.proto.OriginRecord;
 import io.regionfs.proto.Reply;
 import java.util.List;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,10 +52,12 @@ public final class CacheCommands {
 
   private final Inodes inodes;
   private final Nodes nodes;
+  private final Supplier<OldEntries> old;
 
-  public CacheCommands(Inodes inodes, Nodes nodes) {
+  public CacheCommands(Inodes inodes, Nodes nodes, Supplier<OldEntries> old) {
     this.inodes = inodes;
     this.nodes = nodes;
+    this.old = old;
   }
 
   /** EROFS if the command would change a cache. Its top directory can be renamed. */
@@ -110,12 +113,8 @@ public final class CacheCommands {
   }
 
   private void addOptions(Directory top, CacheOptions more, Stamp now) {
-    Nodes.Member old = nodes.livingWithout(CachedInodes::respectsOptions);
-    if (old != null) {
-      throw new RefusedException(
-          Errno.EOPNOTSUPP,
-          "host %s would ignore --exclude and --writable in a refresh: upgrade RegionFS on it"
-              .formatted(old.identity().getName()));
+    if (nodes.hasOldMember()) {
+      old.get().require(Ability.CACHE_OPTIONS);
     }
     CacheRecord.Builder record = recordOf(top.id).toBuilder();
     CacheOptions.Builder all = record.getOptionsBuilder().mergeFrom(more);
@@ -135,11 +134,8 @@ public final class CacheCommands {
   }
 
   private void begin(Directory directory) {
-    Nodes.Member old = nodes.livingWithout(AddNode::getKnowsCaches);
-    if (old != null) {
-      throw new RefusedException(
-          Errno.EOPNOTSUPP,
-          "host " + old.identity().getName() + " does not know caches: upgrade RegionFS on it");
+    if (nodes.hasOldMember()) {
+      old.get().require(Ability.CACHES);
     }
     if (CachedInodes.isCached(directory)) {
       throw new RefusedException(Errno.EEXIST, "it is a cache already, or a part of one");

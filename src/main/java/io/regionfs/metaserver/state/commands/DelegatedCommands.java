@@ -11,7 +11,7 @@ import io.regionfs.metaserver.state.records.Entry;
 import io.regionfs.metaserver.state.records.EvictionRule;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
-import io.regionfs.metaserver.state.records.LegacyLockRights;
+import io.regionfs.metaserver.state.records.LockRights;
 import io.regionfs.metaserver.state.records.Opens;
 import io.regionfs.metaserver.state.records.PlacementXattrs;
 import io.regionfs.metaserver.state.records.RefusedException;
@@ -31,6 +31,7 @@ import io.regionfs.proto.Salvage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongPredicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -49,7 +50,7 @@ public final class DelegatedCommands {
 
   private final Inodes inodes;
   private final Delegations delegations;
-  private final LegacyTrees trees;
+  private final Supplier<OldEntries> old;
   private final Runner runner;
 
   /** Applies one command of a node by the rules of a revision. */
@@ -58,10 +59,10 @@ public final class DelegatedCommands {
     Reply apply(Command command, int revision);
   }
 
-  public DelegatedCommands(Inodes inodes, Runner runner) {
+  public DelegatedCommands(Inodes inodes, Runner runner, Supplier<OldEntries> old) {
     this.inodes = inodes;
     this.delegations = inodes.delegations();
-    this.trees = new LegacyTrees(inodes);
+    this.old = old;
     this.runner = runner;
   }
 
@@ -97,7 +98,7 @@ public final class DelegatedCommands {
     if (batch.getSentBy() != 0) {
       return FixedReplies.DONE; // a backup knows only the commands
     }
-    batch.getReturnedList().forEach(trees::returned);
+    returnTrees(batch);
     returnInodes(batch);
     holder.setIdle(batch.getIdle());
     if (batch.hasReserved()) {
@@ -170,6 +171,12 @@ public final class DelegatedCommands {
     delegations.release(node);
   }
 
+  private void returnTrees(Delegated batch) {
+    if (batch.getReturnedCount() > 0) {
+      old.get().returnTrees(batch);
+    }
+  }
+
   private void returnInodes(Delegated batch) {
     for (long inode : batch.getReturnedInodesList()) {
       if (delegations.holder(inode) == batch.getNode()) {
@@ -211,7 +218,7 @@ public final class DelegatedCommands {
   }
 
   /** Whether neither another node nor the service has business with the inode. */
-  static boolean isFreeFor(int node, Inodes inodes, Inode inode) {
+  public static boolean isFreeFor(int node, Inodes inodes, Inode inode) {
     Opens opens = inode.opens;
     boolean alone =
         opens == null
@@ -230,7 +237,7 @@ public final class DelegatedCommands {
         && inodes.exports().find(inode.id) == null;
   }
 
-  static boolean isRoot(Directory directory) {
+  public static boolean isRoot(Directory directory) {
     return directory.parent == directory.id;
   }
 
@@ -245,7 +252,7 @@ public final class DelegatedCommands {
       return;
     }
     returnInodes(batch);
-    trees.returnOfEarlierRun(batch);
+    returnTrees(batch);
   }
 
   /** The node may have written files of other homes, and the opens are lost with its journal. */
@@ -288,7 +295,7 @@ public final class DelegatedCommands {
   public List<Long> heldFor(Description command) {
     long locked = command.is(Trait.LOCKS) ? command.subject() : 0;
     if (inodes.lockRights().holder(locked) != 0) {
-      return List.of(LegacyLockRights.key(locked));
+      return List.of(LockRights.key(locked));
     }
     if (delegations.isEmpty()) {
       return List.of();
@@ -296,7 +303,7 @@ public final class DelegatedCommands {
     Operation operation = command.operation();
     List<Long> needed =
         switch (operation.getOperationCase()) {
-          case ACQUIRE -> trees.heldWithin(operation.getAcquire());
+          case ACQUIRE -> old.get().heldWithin(operation.getAcquire());
           case SALVAGE -> neededToSalvage(command);
           case ADD_LOCK_MARK ->
               delegations.holder(locked) == operation.getAddLockMark().getNode()

@@ -6,18 +6,13 @@ import io.regionfs.metaserver.state.records.EvictionRule;
 import io.regionfs.metaserver.state.records.Exports.Place;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
-import io.regionfs.metaserver.state.records.Nodes;
-import io.regionfs.metaserver.state.records.RefusedException;
 import io.regionfs.metaserver.state.records.Stamp;
-import io.regionfs.model.Errno;
-import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Evict;
 import io.regionfs.proto.EvictReason;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Removal;
 import io.regionfs.proto.Remove;
 import io.regionfs.proto.Reply;
-import io.regionfs.proto.SetXattr;
 import io.regionfs.proto.Victim;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -45,21 +40,6 @@ public final class EvictCommand {
     this.inodes = inodes;
     this.reason = reason;
     this.now = now;
-  }
-
-  /**
-   * EOPNOTSUPP if the attribute would let files be evicted, and a living node cannot ask for it.
-   */
-  public static void checkNodes(Nodes nodes, SetXattr set) {
-    Nodes.Member old =
-        EvictionRule.switchesOn(set) ? nodes.livingWithout(AddNode::getKnowsEviction) : null;
-    if (old != null) {
-      throw new RefusedException(
-          Errno.EOPNOTSUPP,
-          "host "
-              + old.identity().getName()
-              + " does not know directories that evict: upgrade RegionFS there first");
-    }
   }
 
   public static Reply run(Inodes inodes, Evict evict, Stamp now) {

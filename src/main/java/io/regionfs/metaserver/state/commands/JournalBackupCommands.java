@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state.commands;
 
+import io.regionfs.metaserver.state.commands.OldEntries.Ability;
 import io.regionfs.metaserver.state.records.Delegations;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
@@ -9,6 +10,7 @@ import io.regionfs.proto.Delegated;
 import io.regionfs.proto.JournalBackupHosts;
 import io.regionfs.proto.Reply;
 import java.util.List;
+import java.util.function.Supplier;
 
 /**
  * What the service does about the backups of journals: it notes which hosts have a replica of a
@@ -21,14 +23,20 @@ public final class JournalBackupCommands {
   private final Inodes inodes;
   private final Delegations delegations;
   private final Nodes nodes;
+  private final Supplier<OldEntries> old;
   private final Sessions sessions;
   private final DelegatedCommands commands;
 
   public JournalBackupCommands(
-      Inodes inodes, Nodes nodes, Sessions sessions, DelegatedCommands commands) {
+      Inodes inodes,
+      Nodes nodes,
+      Sessions sessions,
+      DelegatedCommands commands,
+      Supplier<OldEntries> old) {
     this.delegations = inodes.delegations();
     this.inodes = inodes;
     this.nodes = nodes;
+    this.old = old;
     this.sessions = sessions;
     this.commands = commands;
   }
@@ -54,8 +62,9 @@ public final class JournalBackupCommands {
     if (batch.getJournal() == 0 || batch.getAfterBackups()) {
       return reply;
     }
-    // New files are made with their backups in sync, which an unaware node must not see.
-    boolean counts = batch.hasBackups() && nodes.unaware() == null;
+    // New files are made with their backups in sync, which an old node must not see.
+    boolean counts =
+        batch.hasBackups() && (!nodes.hasOldMember() || old.get().allHave(Ability.COPIES));
     delegations.holderOf(node).setBackups(counts ? batch.getBackups() : null);
     return counts ? reply.toBuilder().setJournalBackups(batch.getBackups()).build() : reply;
   }

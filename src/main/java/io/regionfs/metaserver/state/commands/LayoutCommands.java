@@ -2,6 +2,7 @@ package io.regionfs.metaserver.state.commands;
 
 import io.regionfs.meta.FileLayouts;
 import io.regionfs.meta.Messages;
+import io.regionfs.metaserver.state.commands.OldEntries.Ability;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.Nodes;
@@ -13,14 +14,13 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.model.ReplicaSet.Role;
-import io.regionfs.proto.AddNode;
 import io.regionfs.proto.ChangeLayout;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Reply;
 import java.util.List;
 import java.util.NavigableSet;
-import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * Gives new files their layouts, and changes layouts. A change names the version that it expects,
@@ -44,10 +44,12 @@ import java.util.function.Predicate;
 public final class LayoutCommands {
   private final Inodes inodes;
   private final Nodes nodes;
+  private final Supplier<OldEntries> old;
 
-  public LayoutCommands(Inodes inodes, Nodes nodes) {
+  public LayoutCommands(Inodes inodes, Nodes nodes, Supplier<OldEntries> old) {
     this.inodes = inodes;
     this.nodes = nodes;
+    this.old = old;
   }
 
   /** The layout that the maker of an inode asks for. Changes nothing. */
@@ -56,7 +58,9 @@ public final class LayoutCommands {
       return Layout.NONE;
     }
     if (!create.hasLayout()) {
-      return LegacyLayoutCommands.askedFor(create);
+      return create.getStripeHostsCount() == 0
+          ? FileLayouts.unversioned(create.getHome(), List.of(), 0, List.of(), 1)
+          : old.get().stripesOf(create);
     }
     Layout asked = Messages.layout(create.getLayout()).withVersion(1);
     LayoutShape.check(asked);
@@ -90,16 +94,9 @@ public final class LayoutCommands {
 
   /** Whether a new file may have several parts. If not, it gets a plain layout. */
   private boolean maySpread(Inode file, Layout asked) {
-    boolean copiesKnown = asked.version() > 0 && nodes.unawareOfLayouts() == null;
-    return (!PlacementXattrs.hasReplicas(file) || copiesKnown)
-        && (!inodes.quotas().limitBytes(file) || countsParts())
-        && nodes.unaware() == null
-        && (FileLayouts.isKnownToOldNodes(asked) || nodes.unawareOfLayouts() == null);
-  }
-
-  /** Whether hosts ask for the memory of their parts. Older ones ask for that of whole files. */
-  private boolean countsParts() {
-    return nodes.anyKnowsLayouts() && nodes.unawareOfLayouts() == null;
+    return (!PlacementXattrs.hasReplicas(file) || asked.version() > 0)
+        && (!inodes.quotas().limitBytes(file) || nodes.anyKnowsLayouts())
+        && (!nodes.hasOldMember() || old.get().allowsParts(file, asked));
   }
 
   private static int wanted(Inode file) {
@@ -114,10 +111,9 @@ public final class LayoutCommands {
   }
 
   /**
-   * Stores a change that named no version. The version stays 0 as long as no node could rely on it,
-   * because replicas of an older release may apply the same command.
+   * Stores a change that named no version. In the logs from before layouts, the version stays 0.
    */
-  void replace(Inode file, Layout next) {
+  public void replace(Inode file, Layout next) {
     if (!next.equals(file.layout())) {
       boolean counts = next.version() > 0 || nodes.anyKnowsLayouts();
       inodes.setLayout(file, next.withVersion(counts ? next.version() + 1 : 0));
@@ -155,7 +151,7 @@ public final class LayoutCommands {
       }
     }
     if (!FileLayouts.isKnownToOldNodes(next)) {
-      requireOfAll(AddNode::getKnowsLayouts, "does not know files with such a layout");
+      requireOfAll(Ability.LAYOUTS);
     }
     inodes.setLayout(file, next.withVersion(before.version() + 1));
     inodes.quotas().layoutChanged(file, before);
@@ -222,7 +218,7 @@ public final class LayoutCommands {
     for (NodeId host : next.inSync()) {
       if (!upToDate.contains(host)) {
         requireUsable(host);
-        requireBackupsKnown();
+        requireOfAll(Ability.COPIES);
       }
     }
     next.syncing().stream()
@@ -236,7 +232,7 @@ public final class LayoutCommands {
   }
 
   /** EINVAL if the inode is no file. */
-  Inode file(long id) {
+  public Inode file(long id) {
     Inode inode = inodes.get(id);
     if (inode.type() != FileType.FILE_TYPE_FILE) {
       throw new RefusedException(Errno.EINVAL, "inode " + inode.id + " is no file");
@@ -244,27 +240,23 @@ public final class LayoutCommands {
     return inode;
   }
 
-  void checkHandOver(Inode file, NodeId from, NodeId to) {
+  public void checkHandOver(Inode file, NodeId from, NodeId to) {
     requireNotExported(file);
     requireUsable(from);
     requireUsable(to);
-    requireOfAll(AddNode::getFollowsFiles, "would not find the file again");
+    requireOfAll(Ability.MOVES);
   }
 
   /**
    * @param lost whether the primary is alive, but has lost the bytes
    */
-  void checkFailOver(NodeId from, NodeId to, boolean lost) {
+  public void checkFailOver(NodeId from, NodeId to, boolean lost) {
     if (!lost && nodes.isLiving(from.value())) {
       throw new RefusedException(Errno.EBUSY, "node " + from + " is at work");
     }
     if (!nodes.isLiving(to.value())) {
       throw new RefusedException(Errno.ENXIO, "node " + to + " is away");
     }
-  }
-
-  void requireBackupsKnown() {
-    requireOfAll(AddNode::getKnowsCopies, "does not know files with copies");
   }
 
   private void requireNotExported(Inode file) {
@@ -280,17 +272,9 @@ public final class LayoutCommands {
     }
   }
 
-  /** EOPNOTSUPP, with the name of the host, if a living node lacks the ability. */
-  private void requireOfAll(Predicate<AddNode> ability, String otherwise) {
-    Nodes.Member unaware = nodes.livingWithout(ability);
-    if (unaware != null) {
-      throw new RefusedException(
-          Errno.EOPNOTSUPP,
-          "host "
-              + unaware.identity().getName()
-              + " "
-              + otherwise
-              + ": upgrade RegionFS there first");
+  private void requireOfAll(Ability ability) {
+    if (nodes.hasOldMember()) {
+      old.get().require(ability);
     }
   }
 }

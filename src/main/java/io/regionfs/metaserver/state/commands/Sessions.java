@@ -15,7 +15,6 @@ import io.regionfs.proto.CloseFiles;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.FileRights;
 import io.regionfs.proto.FileType;
-import io.regionfs.proto.LockRight;
 import io.regionfs.proto.Open;
 import io.regionfs.proto.OpenFiles;
 import io.regionfs.proto.Removal;
@@ -28,6 +27,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -42,17 +42,17 @@ import org.jspecify.annotations.Nullable;
 public final class Sessions {
   private final Inodes inodes;
   private final Nodes nodes;
-  private final LegacyLockCommands locks;
+  private final Supplier<OldEntries> old;
   private final ExportCommands exports;
   private final Seals seals;
 
   public Sessions(
-      Inodes inodes, Nodes nodes, LegacyLockCommands locks, ExportCommands exports, Seals seals) {
+      Inodes inodes, Nodes nodes, Supplier<OldEntries> old, ExportCommands exports, Seals seals) {
     this.seals = seals;
     this.exports = exports;
     this.inodes = inodes;
     this.nodes = nodes;
-    this.locks = locks;
+    this.old = old;
   }
 
   /**
@@ -144,7 +144,7 @@ public final class Sessions {
     return Reply.newBuilder().setOpened(opened).build();
   }
 
-  void begin(Inode inode, int node, boolean write) {
+  public void begin(Inode inode, int node, boolean write) {
     inodes.touch(inode);
     if (inode.opens == null) {
       inode.opens = new Opens();
@@ -215,7 +215,9 @@ public final class Sessions {
   private Removal end(Inode inode, int node) {
     if (inode.opens != null) {
       inodes.touch(inode);
-      locks.endAll(inode, node);
+      if (inode.opens.locks() != null) {
+        old.get().endLocks(inode, node);
+      }
       inode.opens.close(node);
       if (!inode.opens.isOpen()) {
         inode.opens = null;
@@ -245,29 +247,6 @@ public final class Sessions {
   public boolean awaitsSettling(Inode inode) {
     boolean written = inode.opens != null && inode.opens.isWritten();
     return inode.isAtHome() && !written && !nodes.lapsedWrites().hasFile(inode.id);
-  }
-
-  public Reply takeBack(LockRight returned) {
-    returned.getHeldList().forEach(LegacyLockCommands::check);
-    LockRight right = inodes.lockRights().find(returned.getInode());
-    if (right != null
-        && right.getNode() == returned.getNode()
-        && right.getNumber() <= returned.getNumber()) {
-      endLockRight(
-          right.getInode(),
-          right.getNode(),
-          right.getNumber() == returned.getNumber() ? returned.getHeldList() : List.of());
-    }
-    return FixedReplies.DONE;
-  }
-
-  /** Locks need an open, and the node may have the file open only under a lease. */
-  private void endLockRight(long file, int node, List<FileLock> held) {
-    inodes.lockRights().remove(file);
-    if (!held.isEmpty()) {
-      begin(inodes.get(file), node, false);
-      locks.adopt(inodes.get(file), held);
-    }
   }
 
   /**
@@ -307,10 +286,8 @@ public final class Sessions {
         kept.getLocksList().stream().collect(Collectors.groupingBy(FileLock::getInode));
     Map<Long, List<FileLock>> waits =
         kept.getWaitsList().stream().collect(Collectors.groupingBy(FileLock::getInode));
-    for (long id : inodes.lockRights().of(node)) {
-      if (id >= kept.getFirst() && id <= kept.getLast()) {
-        endLockRight(id, node, locked.getOrDefault(id, List.of()));
-      }
+    if (!inodes.lockRights().of(node).isEmpty()) {
+      old.get().endLockRights(node, kept);
     }
     Set<FileLock> held = new HashSet<>();
     for (long id :
@@ -327,9 +304,10 @@ public final class Sessions {
         inodes.touch(inode);
         inode.opens.closeWrite(node);
       }
-      held.addAll(
-          locks.keepOnly(
-              inode, node, locked.getOrDefault(id, List.of()), waits.getOrDefault(id, List.of())));
+      if (inode.opens.locks() != null) {
+        List<FileLock> repeated = waits.getOrDefault(id, List.of());
+        held.addAll(old.get().keepLocks(inode, node, locked.getOrDefault(id, List.of()), repeated));
+      }
     }
     Resumed.Builder resumed = Resumed.newBuilder();
     IntStream.range(0, kept.getLocksCount())

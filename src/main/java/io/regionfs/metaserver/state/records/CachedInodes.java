@@ -8,7 +8,6 @@ import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Description.Trait;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
-import io.regionfs.proto.AddNode;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRecord;
 import org.jspecify.annotations.Nullable;
@@ -76,15 +75,6 @@ public final class CachedInodes {
   private static boolean isInWritableCache(Inodes inodes, Inode inode) {
     long top = placeOf(inode).getCache();
     return inodes.caches().contains(top) && recordOf(inodes, top).getOptions().getWritable();
-  }
-
-  /** Whether the node cannot refresh or remove a cache against its options. */
-  public static boolean respectsOptions(AddNode node) {
-    return node.getKnowsCacheOptions() || node.getProgram() || node.getReadOnly();
-  }
-
-  static boolean anyHasOptions(Inodes inodes) {
-    return inodes.caches().stream().anyMatch(top -> recordOf(inodes, top).hasOptions());
   }
 
   public static OriginRecord placeOf(Inode inode) {

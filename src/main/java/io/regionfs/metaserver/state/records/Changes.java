@@ -1,6 +1,5 @@
 package io.regionfs.metaserver.state.records;
 
-import io.regionfs.proto.FileLock;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -14,12 +13,10 @@ public final class Changes {
   private long[] inodes = new long[8];
   private int count;
   private final List<Told> told = new ArrayList<>();
-  private final List<FileLock> granted = new ArrayList<>();
 
   void clear() {
     count = 0;
     told.clear();
-    granted.clear();
   }
 
   void note(long inode) {
@@ -36,10 +33,6 @@ public final class Changes {
 
   void tell(long inode, List<Integer> nodes) {
     told.add(new Told(inode, nodes));
-  }
-
-  void granted(FileLock request) {
-    granted.add(request);
   }
 
   public int count() {
@@ -68,10 +61,5 @@ public final class Changes {
    */
   public List<Told> told() {
     return told;
-  }
-
-  /** The waiting lock requests that this command granted. */
-  public List<FileLock> granted() {
-    return granted;
   }
 }

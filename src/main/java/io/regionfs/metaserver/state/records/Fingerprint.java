@@ -13,7 +13,7 @@ public final class Fingerprint {
     return this;
   }
 
-  Fingerprint add(boolean value) {
+  public Fingerprint add(boolean value) {
     return add(value ? 1 : 2);
   }
 

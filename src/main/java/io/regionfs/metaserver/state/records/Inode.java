@@ -115,9 +115,6 @@ public class Inode {
     quota = record.getQuota();
     if (record.getOpensCount() > 0) {
       opens = new Opens(record.getOpensList(), record.getShared());
-      if (record.hasLocks()) {
-        opens.setLocks(new LegacyInodeLocks(record.getLocks()));
-      }
     }
   }
 
@@ -386,10 +383,7 @@ public class Inode {
     changed(now);
   }
 
-  /**
-   * Sets the change time. It never stays the same: {@link
-   * io.regionfs.metaserver.state.commands.LegacyLayoutCommands#move} relies on that.
-   */
+  /** Sets the change time. It never stays the same: The moves of old logs rely on that. */
   public final void changed(Stamp now) {
     ctime = now.next(ctime);
   }
@@ -518,7 +512,7 @@ public class Inode {
             .setQuota(quota);
     if (opens != null) {
       record.addAllOpens(opens.records()).setShared(opens.isShared());
-      LegacyInodeLocks locks = opens.locks();
+      LoggedLocks locks = opens.locks();
       if (locks != null) {
         record.setLocks(locks.record(id));
       }

@@ -39,7 +39,7 @@ public final class Inodes {
   private final Interner<Xattrs> sharedXattrs = new Interner<>();
   private final Interner<ByteString> sharedBytes = new Interner<>();
   private final LockMarks lockMarks = new LockMarks();
-  private final LegacyLockRights lockRights = new LegacyLockRights();
+  private final LockRights lockRights = new LockRights();
   private final Exports exports = new Exports();
   private final NavigableSet<Long> evicting = new TreeSet<>();
   private final TreeSet<Long> caches = new TreeSet<>();
@@ -97,13 +97,13 @@ public final class Inodes {
     return lockMarks;
   }
 
-  public LegacyLockRights lockRights() {
+  public LockRights lockRights() {
     return lockRights;
   }
 
-  /** The node that has a delegated inode or a {@link LegacyLockRights#key}; 0: none. */
+  /** The node that has a delegated inode or a {@link LockRights#key}; 0: none. */
   public int holderOf(long key) {
-    return key < 0 ? lockRights.holder(LegacyLockRights.key(key)) : delegations.holder(key);
+    return key < 0 ? lockRights.holder(LockRights.key(key)) : delegations.holder(key);
   }
 
   public Quotas quotas() {
@@ -476,7 +476,7 @@ public final class Inodes {
     }
   }
 
-  LayoutTable layouts() {
+  public LayoutTable layouts() {
     return layouts;
   }
 

@@ -11,7 +11,7 @@ import java.util.Map;
  * The layouts that inodes have. Inodes with equal layouts share one object, so a layout costs an
  * inode only a reference. The table also counts the inodes at each host.
  */
-final class LayoutTable {
+public final class LayoutTable {
   private final Map<Layout, Shared> layouts = new HashMap<>();
   private final Map<NodeId, Integer> primaries = new HashMap<>();
   private final Map<NodeId, Integer> backups = new HashMap<>();
@@ -65,12 +65,12 @@ final class LayoutTable {
     return backups.getOrDefault(new NodeId(node), 0);
   }
 
-  boolean hasStriped() {
+  public boolean hasStriped() {
     return striped > 0;
   }
 
   /** Whether there are files that a release without layouts would read wrongly. */
-  boolean hasUnknownToOldNodes() {
+  public boolean hasUnknownToOldNodes() {
     return unknownToOldNodes > 0;
   }
 }

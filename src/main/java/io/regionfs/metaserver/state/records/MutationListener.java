@@ -1,6 +1,5 @@
 package io.regionfs.metaserver.state.records;
 
-import io.regionfs.proto.FileLock;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -116,11 +115,6 @@ public final class MutationListener {
     if (inode.opens != null) {
       changes.tell(inode.id, inode.opens.writers());
     }
-  }
-
-  /** A waiting lock request was granted. */
-  public void granted(FileLock request) {
-    changes.granted(request);
   }
 
   /** The inode is dead, and its home has to drop its bytes. */

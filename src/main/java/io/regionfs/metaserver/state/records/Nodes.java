@@ -97,24 +97,6 @@ public final class Nodes {
    */
   public Member add(AddNode identity, Stamp now) {
     check(identity);
-    if (!identity.getKnowsCopies() && inodes.layouts().hasStriped()) {
-      throw new RefusedException(
-          Errno.EOPNOTSUPP, "this host does not know striped files: upgrade RegionFS on it first");
-    }
-    if (!identity.getKnowsLayouts() && inodes.layouts().hasUnknownToOldNodes()) {
-      throw new RefusedException(
-          Errno.EOPNOTSUPP,
-          "this host does not know the layouts of some files: upgrade RegionFS on it first");
-    }
-    if (!identity.getKnowsCaches() && !inodes.caches().isEmpty()) {
-      throw new RefusedException(
-          Errno.EOPNOTSUPP, "this host does not know caches: upgrade RegionFS on it first");
-    }
-    if (!CachedInodes.respectsOptions(identity) && CachedInodes.anyHasOptions(inodes)) {
-      throw new RefusedException(
-          Errno.EOPNOTSUPP,
-          "this host would ignore --exclude and --writable of a cache: upgrade RegionFS on it first");
-    }
     Member known = byKey.get(identity.getKey());
     if (known != null) {
       checkSuccession(known, identity);
@@ -250,14 +232,13 @@ public final class Nodes {
     version++;
   }
 
-  /** A living node that knows neither striped files nor those with copies; null: there is none. */
-  public @Nullable Member unaware() {
-    return livingWithout(AddNode::getKnowsCopies);
+  /** Whether the log that is being replayed has a living node from before 0.9.0. */
+  public boolean hasOldMember() {
+    return livingWithout(node -> !isOld(node)) != null;
   }
 
-  /** A living node of a release without layouts; null: there is none. */
-  public @Nullable Member unawareOfLayouts() {
-    return livingWithout(AddNode::getKnowsLayouts);
+  public static boolean isOld(AddNode node) {
+    return node.getRelease() == 0 && !node.getKnowsCacheOptions();
   }
 
   /** A living node that lacks the ability; null: there is none. */

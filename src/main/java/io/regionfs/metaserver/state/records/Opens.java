@@ -29,7 +29,7 @@ public final class Opens {
    * Null while there are no locks. The locks are here because only a node that has the inode open
    * can lock it.
    */
-  private @Nullable LegacyInodeLocks locks;
+  private @Nullable LoggedLocks locks;
 
   public Opens() {}
 
@@ -101,11 +101,11 @@ public final class Opens {
     return nodes.containsKey(node);
   }
 
-  public @Nullable LegacyInodeLocks locks() {
+  public @Nullable LoggedLocks locks() {
     return locks;
   }
 
-  public void setLocks(@Nullable LegacyInodeLocks locks) {
+  public void setLocks(@Nullable LoggedLocks locks) {
     this.locks = locks;
   }
 

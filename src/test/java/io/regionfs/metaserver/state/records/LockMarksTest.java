@@ -79,7 +79,7 @@ class LockMarksTest {
 
     assertThat(resume())
         .isEqualTo(Resumed.newBuilder().addWaits(wait.toBuilder().setPlace(1)).build());
-    assertThat(tree.namespace.locks().total()).isZero();
+    assertThat(LockTable.total(tree.namespace)).isZero();
     assertThat(marks.number(file, 1)).isPositive();
   }
 

@@ -1,10 +1,11 @@
-package io.regionfs.metaserver.state.records;
+package io.regionfs.metaserver.state.legacy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.metaserver.state.LockTable;
 import io.regionfs.metaserver.state.Replica;
 import io.regionfs.metaserver.state.Tree;
+import io.regionfs.metaserver.state.records.LockRights;
 import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.JournalEpoch;
@@ -22,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** Node 1 has the right to grant the locks of a file. */
-class LegacyLockRightsTest {
+class LockRightsTest {
   private final Tree tree = new Tree();
   private final LockTable locks = new LockTable(tree);
   private final long file = locks.file("f");
@@ -37,7 +38,7 @@ class LegacyLockRightsTest {
           .setLast(9)
           .build();
 
-  LegacyLockRightsTest() {
+  LockRightsTest() {
     tree.run(Operation.newBuilder().setTakeLockRight(right));
   }
 
@@ -48,7 +49,7 @@ class LegacyLockRightsTest {
   @Test
   void aLateReturnDoesNotEndALaterRight() {
     tree.run(Operation.newBuilder().setReturnLockRight(right.toBuilder().setNumber(4)));
-    assertThat(lockByAnother().getDelegatedList()).containsExactly(LegacyLockRights.key(file));
+    assertThat(lockByAnother().getDelegatedList()).containsExactly(LockRights.key(file));
 
     tree.run(Operation.newBuilder().setReturnLockRight(right.toBuilder().addHeld(held)));
     assertThat(lockByAnother().getLock().getState()).isEqualTo(LockState.LOCK_STATE_DENIED);

@@ -1,10 +1,10 @@
-package io.regionfs.metaserver.state.commands;
+package io.regionfs.metaserver.state.legacy;
 
+import io.regionfs.metaserver.state.commands.FixedReplies;
+import io.regionfs.metaserver.state.commands.Sessions;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
-import io.regionfs.metaserver.state.records.LegacyInodeLocks;
 import io.regionfs.metaserver.state.records.LockOwner;
-import io.regionfs.metaserver.state.records.MutationListener;
 import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.metaserver.state.records.Opens;
 import io.regionfs.metaserver.state.records.RefusedException;
@@ -20,17 +20,19 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Resumed;
 import io.regionfs.proto.Resumption;
+import io.regionfs.proto.SnapshotLocks;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Only for logs and nodes up to 0.4.0, with {@link LegacyInodeLocks}, {@link LegacyLockWaits} and
- * {@link io.regionfs.metaserver.state.records.LegacyLockRights}: locks that are commands. A node
- * can lock only inodes that it has open. When its open ends, so do its locks.
+ * Up to 0.4.0, locks were commands. A node can lock only inodes that it has open. When its open
+ * ends, so do its locks.
  *
  * <p>Waiting requests are granted in the order in which they came:
  *
@@ -44,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  *       repeats or cancels it. It is not granted meanwhile, because nobody may want it any more.
  * </ul>
  */
-public final class LegacyLockCommands {
+final class LegacyLockCommands {
   /**
    * The largest number of ranges and requests of one inode. Each lock command on the inode goes
    * through all of them.
@@ -56,56 +58,43 @@ public final class LegacyLockCommands {
 
   private static final Reply GRANTED = reply(LockState.LOCK_STATE_GRANTED);
   private static final Reply WAITING = reply(LockState.LOCK_STATE_WAITING);
-  public static final Reply DENIED = reply(LockState.LOCK_STATE_DENIED);
+  private static final Reply DENIED = reply(LockState.LOCK_STATE_DENIED);
 
   private final Inodes inodes;
   private final Nodes nodes;
-  private final MutationListener mutations;
+  private final Sessions sessions;
   private final LegacyLockWaits waitForGraph = new LegacyLockWaits();
   private int total;
 
-  public LegacyLockCommands(Inodes inodes, Nodes nodes, MutationListener mutations) {
+  LegacyLockCommands(Inodes inodes, Nodes nodes, Sessions sessions) {
     this.inodes = inodes;
     this.nodes = nodes;
-    this.mutations = mutations;
+    this.sessions = sessions;
   }
 
   private static Reply reply(LockState state) {
     return Reply.newBuilder().setLock(LockReply.newBuilder().setState(state)).build();
   }
 
-  /** The number of ranges held and of requests waiting. */
-  public int total() {
-    return total;
+  private static @Nullable LegacyInodeLocks locksIn(@Nullable Opens opens) {
+    return opens == null ? null : (LegacyInodeLocks) opens.locks();
   }
 
-  /** Whether an owner at this node may hold a lock, or waits for one. */
-  public boolean isAnyOf(int node) {
-    Nodes.Member member = nodes.find(node);
-    return !inodes.lockRights().of(node).isEmpty()
-        || (total > 0 && member != null && member.opens().anyMatch(id -> hasAny(id, node)));
-  }
-
-  private boolean hasAny(long id, int node) {
-    LegacyInodeLocks locks = locksOf(id);
-    return locks != null && !locks.ownersOf(node).isEmpty();
+  /** Gives an inode the locks that a snapshot has. */
+  void restore(Inode inode, SnapshotLocks record) {
+    LegacyInodeLocks locks = new LegacyInodeLocks(record);
+    Objects.requireNonNull(inode.opens).setLocks(locks);
+    total += locks.size();
+    locks.waiting().forEach(wait -> waitForGraph.added(locks, wait));
   }
 
   private @Nullable LegacyInodeLocks locksOf(long id) {
     Inode inode = total == 0 ? null : inodes.find(id);
-    return inode == null || inode.opens == null ? null : inode.opens.locks();
-  }
-
-  /** The locks of a file, and then its waiting requests. */
-  public List<FileLock> of(long id) {
-    LegacyInodeLocks locks = locksOf(id);
-    return locks == null
-        ? List.of()
-        : Stream.concat(locks.record(id).getHeldList().stream(), locks.waiting().stream()).toList();
+    return inode == null ? null : locksIn(inode.opens);
   }
 
   /** Whether the request is granted or queued already. */
-  public boolean has(FileLock lock) {
+  private boolean has(FileLock lock) {
     LegacyInodeLocks locks = locksOf(lock.getInode());
     return locks != null
         && (locks.covers(lock)
@@ -113,18 +102,8 @@ public final class LegacyLockCommands {
             || locks.keptPlace(lock) != null);
   }
 
-  public List<LockOwner> awaitedBy(LockOwner owner) {
-    return waitForGraph.awaitedBy(owner);
-  }
-
-  public static boolean asksForLock(Operation operation) {
-    return operation.hasLock() && operation.getLock().getKind() != LockKind.LOCK_KIND_UNLOCK;
-  }
-
-  /** Whether the leader has checked a request against other marks than the file has now. */
-  public boolean needsNewVerdict(Operation operation) {
-    FileLock lock = operation.getLock();
-    return asksForLock(operation)
+  boolean needsNewVerdict(FileLock lock) {
+    return lock.getKind() != LockKind.LOCK_KIND_UNLOCK
         && !lock.getBlocked()
         && !has(lock)
         && lock.getMarks() != inodes.lockMarks().fingerprint(lock.getInode());
@@ -134,7 +113,7 @@ public final class LegacyLockCommands {
    * Turns the locks that an upgraded node has kept into marks. All requests in these files leave
    * the log, which could not tell any more when to grant them.
    */
-  public void handOver(int node, Resumption kept, Resumed.Builder resumed) {
+  void handOver(int node, Resumption kept, Resumed.Builder resumed) {
     for (long id :
         Stream.concat(kept.getLocksList().stream(), kept.getWaitsList().stream())
             .map(FileLock::getInode)
@@ -160,7 +139,7 @@ public final class LegacyLockCommands {
 
   /**
    * Whether the file exists, and has neither locks nor a holder of its {@linkplain
-   * io.regionfs.metaserver.state.records.LegacyLockRights right}.
+   * io.regionfs.metaserver.state.records.LockRights right}.
    */
   private boolean isUnlocked(long id) {
     Inode inode = inodes.find(id);
@@ -169,7 +148,7 @@ public final class LegacyLockCommands {
         && inodes.lockRights().holder(id) == 0;
   }
 
-  public Reply take(LockRight right) {
+  Reply take(LockRight right) {
     if (!nodes.isLiving(right.getNode()) || !isUnlocked(right.getInode())) {
       return DENIED;
     }
@@ -177,14 +156,43 @@ public final class LegacyLockCommands {
     return GRANTED;
   }
 
-  /** Adds the locks that a node has granted by its right. It has the file open. */
-  void adopt(Inode inode, List<FileLock> held) {
-    Opens opens = Objects.requireNonNull(inode.opens);
-    LegacyInodeLocks locks = Objects.requireNonNullElseGet(opens.locks(), LegacyInodeLocks::new);
-    change(inode, opens, locks, () -> held.forEach(locks::hold));
+  Reply takeBack(LockRight returned) {
+    returned.getHeldList().forEach(LegacyLockCommands::check);
+    LockRight right = inodes.lockRights().find(returned.getInode());
+    if (right != null
+        && right.getNode() == returned.getNode()
+        && right.getNumber() <= returned.getNumber()) {
+      endRight(
+          right.getInode(),
+          right.getNode(),
+          right.getNumber() == returned.getNumber() ? returned.getHeldList() : List.of());
+    }
+    return FixedReplies.DONE;
   }
 
-  public Reply run(Operation operation) {
+  /** Locks need an open, and the node may have the file open only under a lease. */
+  private void endRight(long file, int node, List<FileLock> held) {
+    inodes.lockRights().remove(file);
+    if (!held.isEmpty()) {
+      Inode inode = inodes.get(file);
+      sessions.begin(inode, node, false);
+      Opens opens = Objects.requireNonNull(inode.opens);
+      LegacyInodeLocks locks = Objects.requireNonNullElseGet(locksIn(opens), LegacyInodeLocks::new);
+      change(inode, opens, locks, () -> held.forEach(locks::hold));
+    }
+  }
+
+  void endRights(int node, Resumption kept) {
+    Map<Long, List<FileLock>> locked =
+        kept.getLocksList().stream().collect(Collectors.groupingBy(FileLock::getInode));
+    for (long id : inodes.lockRights().of(node)) {
+      if (id >= kept.getFirst() && id <= kept.getLast()) {
+        endRight(id, node, locked.getOrDefault(id, List.of()));
+      }
+    }
+  }
+
+  Reply run(Operation operation) {
     return switch (operation.getOperationCase()) {
       case LOCK -> lock(operation.getLock());
       case CANCEL_LOCK -> cancel(operation.getCancelLock());
@@ -204,7 +212,7 @@ public final class LegacyLockCommands {
       throw new RefusedException(
           Errno.ESTALE, "node " + lock.getNode() + " has not opened inode " + inode.id);
     }
-    LegacyInodeLocks locks = opens.locks();
+    LegacyInodeLocks locks = locksIn(opens);
     if (lock.getBlocked()) {
       return lock.getRequest() == 0 ? DENIED : WAITING;
     }
@@ -222,7 +230,7 @@ public final class LegacyLockCommands {
     return GRANTED;
   }
 
-  static void check(FileLock lock) {
+  private static void check(FileLock lock) {
     boolean ordered = lock.getFirst() >= 0 && lock.getFirst() <= lock.getLast();
     boolean known =
         switch (lock.getKind()) {
@@ -256,7 +264,7 @@ public final class LegacyLockCommands {
       change(inode, opens, locks, () -> locks.release(owner, 0, Long.MAX_VALUE));
     }
     boolean mayWait = lock.getRequest() != 0;
-    boolean free = locks.conflicting(lock) == null;
+    boolean free = !locks.hasConflict(lock);
     if (free && isItsTurn(locks, lock)) {
       change(inode, opens, locks, () -> locks.hold(lock));
       return GRANTED;
@@ -323,12 +331,11 @@ public final class LegacyLockCommands {
     while (turns.hasNext()) {
       FileLock next = turns.next();
       if (next.getRequest() != LegacyInodeLocks.KEPT_PLACE
-          && locks.conflicting(next) == null
+          && !locks.hasConflict(next)
           && isItsTurn(locks, next)) {
         turns.remove();
         waitForGraph.removed(next);
         locks.hold(next);
-        mutations.granted(next);
         return true;
       }
     }
@@ -342,7 +349,7 @@ public final class LegacyLockCommands {
     check(lock);
     Inode inode = inodes.find(lock.getInode());
     Opens opens = inode == null ? null : inode.opens;
-    LegacyInodeLocks locks = opens == null ? null : opens.locks();
+    LegacyInodeLocks locks = locksIn(opens);
     if (inode == null || opens == null || locks == null) {
       return DENIED;
     }
@@ -376,7 +383,7 @@ public final class LegacyLockCommands {
    * ends.
    */
   void endAll(Inode inode, int node) {
-    LegacyInodeLocks locks = inode.opens == null ? null : inode.opens.locks();
+    LegacyInodeLocks locks = locksIn(inode.opens);
     if (locks != null) {
       end(inode, locks.ownersOf(node));
     }
@@ -384,7 +391,7 @@ public final class LegacyLockCommands {
 
   private void end(Inode inode, List<LockOwner> owners) {
     Opens opens = inode.opens;
-    LegacyInodeLocks locks = opens == null ? null : opens.locks();
+    LegacyInodeLocks locks = locksIn(opens);
     if (opens == null || locks == null || owners.isEmpty()) {
       return;
     }
@@ -410,28 +417,6 @@ public final class LegacyLockCommands {
     return waits;
   }
 
-  /** Answers F_GETLK. */
-  public Reply conflicting(FileLock lock) {
-    check(lock);
-    Inode inode = inodes.get(lock.getInode());
-    LegacyInodeLocks locks = inode.opens == null ? null : inode.opens.locks();
-    @Nullable FileLock found = locks == null ? null : locks.conflicting(lock);
-    LockReply.Builder reply = LockReply.newBuilder();
-    if (found != null) {
-      reply.setConflicting(found);
-    }
-    return Reply.newBuilder().setLock(reply).build();
-  }
-
-  /** Registers the locks of an inode that was read from a snapshot. */
-  public void restored(Inode inode) {
-    LegacyInodeLocks locks = inode.opens == null ? null : inode.opens.locks();
-    if (locks != null) {
-      total += locks.size();
-      locks.waiting().forEach(wait -> waitForGraph.added(locks, wait));
-    }
-  }
-
   /**
    * Withdraws the requests of a node's owners in an inode, and releases what they hold beyond these
    * ranges. An owner that does not hold all of its ranges loses the others, too.
@@ -441,7 +426,7 @@ public final class LegacyLockCommands {
    */
   List<FileLock> keepOnly(Inode inode, int node, List<FileLock> kept, List<FileLock> repeated) {
     Opens opens = inode.opens;
-    LegacyInodeLocks locks = opens == null ? null : opens.locks();
+    LegacyInodeLocks locks = locksIn(opens);
     List<LockOwner> owners = locks == null ? List.of() : locks.ownersOf(node);
     List<FileLock> held = new ArrayList<>();
     if (opens == null || locks == null || owners.isEmpty()) {

@@ -4,15 +4,15 @@ import io.regionfs.proto.LockRight;
 import java.util.Collection;
 import java.util.List;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files whose locks a node of 0.4.0 grants by itself. The service has no lock of such a file,
- * and each command or query about its locks waits until the node has returned the right, with the
- * locks that are held. A right ends as locks do: with its node's membership or process.
+ * Only old logs and snapshots have these: the files whose locks a node of 0.4.0 granted by itself.
+ * The service has no lock of such a file, and each command or query about its locks waits until the
+ * node has returned the right, with the locks that are held. A right ends as locks do: with its
+ * node's membership or process.
  */
-public final class LegacyLockRights {
+public final class LockRights {
   private final TreeMap<Long, LockRight> byInode = new TreeMap<>();
 
   /** The number under which the right is recalled like a delegated inode. No inode has it. */
@@ -28,11 +28,6 @@ public final class LegacyLockRights {
   public int holder(long inode) {
     LockRight right = find(inode);
     return right == null ? 0 : right.getNode();
-  }
-
-  /** The keys of those files whose right a node has. */
-  public List<Long> keysAmong(Stream<Long> files) {
-    return files.filter(byInode::containsKey).map(LegacyLockRights::key).toList();
   }
 
   public void add(LockRight right) {

@@ -1,7 +1,10 @@
-package io.regionfs.metaserver.state.commands;
+package io.regionfs.metaserver.state.legacy;
 
 import io.regionfs.meta.FileLayouts;
 import io.regionfs.meta.Messages;
+import io.regionfs.metaserver.state.commands.FixedReplies;
+import io.regionfs.metaserver.state.commands.LayoutCommands;
+import io.regionfs.metaserver.state.commands.OldEntries.Ability;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.Nodes;
@@ -20,38 +23,35 @@ import io.regionfs.proto.TakeHome;
 import java.util.HashSet;
 import java.util.List;
 
-/**
- * Translates the commands of releases without layouts into changes of the layout. They come from
- * old logs and from nodes that are not upgraded yet. Replies are a part of the fingerprint, so the
- * order and the text of the refusals must not change.
- */
-public final class LegacyLayoutCommands {
+/** Translates the commands of releases without layouts into changes of the layout. */
+final class LegacyLayoutCommands {
   private final Inodes inodes;
   private final Nodes nodes;
   private final LayoutCommands layouts;
+  private final LegacyNodes oldNodes;
 
-  public LegacyLayoutCommands(Inodes inodes, Nodes nodes, LayoutCommands layouts) {
+  LegacyLayoutCommands(Inodes inodes, Nodes nodes, LayoutCommands layouts, LegacyNodes oldNodes) {
     this.inodes = inodes;
     this.nodes = nodes;
     this.layouts = layouts;
+    this.oldNodes = oldNodes;
   }
 
-  /** The layout of a new file whose command names only a home, and perhaps stripes. */
-  static Layout askedFor(Create create) {
+  /** The layout of a new file whose command names a home and stripes. */
+  static Layout stripesOf(Create create) {
     List<Integer> hosts = create.getStripeHostsList();
     boolean possible =
-        hosts.isEmpty()
-            || (create.getStripeBytes() > 0
-                && hosts.size() > 1
-                && hosts.get(0) == create.getHome()
-                && new HashSet<>(hosts).size() == hosts.size());
+        create.getStripeBytes() > 0
+            && hosts.size() > 1
+            && hosts.get(0) == create.getHome()
+            && new HashSet<>(hosts).size() == hosts.size();
     if (!possible) {
       throw new RefusedException(Errno.EINVAL, "stripes that no file can have");
     }
     return FileLayouts.unversioned(create.getHome(), List.of(), create.getStripeBytes(), hosts, 1);
   }
 
-  public Reply setCopies(SetCopies set) {
+  Reply setCopies(SetCopies set) {
     NodeId primary = new NodeId(set.getHome());
     Inode file = inodes.get(set.getInode());
     int index = partWithPrimary(file, primary);
@@ -65,13 +65,13 @@ public final class LegacyLayoutCommands {
       }
     }
     if (!backups.isEmpty()) {
-      layouts.requireBackupsKnown();
+      oldNodes.require(Ability.COPIES);
     }
     layouts.replace(file, layout.withPart(index, layout.part(index).withInSync(backups)));
     return FixedReplies.DONE;
   }
 
-  public Reply takeHome(TakeHome take) {
+  Reply takeHome(TakeHome take) {
     NodeId from = new NodeId(take.getFrom());
     NodeId to = new NodeId(take.getTo());
     Inode file = inodes.get(take.getInode());
@@ -86,7 +86,7 @@ public final class LegacyLayoutCommands {
   }
 
   /** The change time is the fence: an old home changes it before it serves the file again. */
-  public Reply move(MoveFile move) {
+  Reply move(MoveFile move) {
     NodeId from = new NodeId(move.getFrom());
     NodeId to = new NodeId(move.getTo());
     Inode file = layouts.file(move.getInode());

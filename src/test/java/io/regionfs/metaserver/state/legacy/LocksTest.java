@@ -1,4 +1,4 @@
-package io.regionfs.metaserver.state.commands;
+package io.regionfs.metaserver.state.legacy;
 
 import static io.regionfs.metaserver.state.LockTable.message;
 import static io.regionfs.metaserver.state.Tree.errno;
@@ -12,7 +12,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.metaserver.state.LockTable;
 import io.regionfs.metaserver.state.Tree;
-import io.regionfs.metaserver.state.records.LegacyInodeLocks;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.FileLock;
@@ -42,7 +41,7 @@ class LocksTest {
   }
 
   private int total() {
-    return tree.namespace.locks().total();
+    return LockTable.total(tree.namespace);
   }
 
   @Test

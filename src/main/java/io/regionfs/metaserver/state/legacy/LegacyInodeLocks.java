@@ -1,5 +1,8 @@
-package io.regionfs.metaserver.state.records;
+package io.regionfs.metaserver.state.legacy;
 
+import io.regionfs.metaserver.state.records.Fingerprint;
+import io.regionfs.metaserver.state.records.LockOwner;
+import io.regionfs.metaserver.state.records.LoggedLocks;
 import io.regionfs.model.LockRanges;
 import io.regionfs.proto.FileLock;
 import io.regionfs.proto.LockKind;
@@ -7,19 +10,18 @@ import io.regionfs.proto.SnapshotLocks;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The logged locks of one inode: the ranges that owners hold, and the waiting requests in the order
- * in which they are granted. {@link io.regionfs.metaserver.state.commands.LegacyLockCommands}
- * decides whether a request has to wait. Changed only by commands.
+ * in which they are granted. {@link LegacyLockCommands} decides whether a request has to wait.
+ * Changed only by commands.
  */
-public final class LegacyInodeLocks {
+final class LegacyInodeLocks implements LoggedLocks {
   /** The number of a request of an earlier process that has not been made again yet. */
-  public static final long KEPT_PLACE = Long.MAX_VALUE;
+  static final long KEPT_PLACE = Long.MAX_VALUE;
 
   /** Every owner in this map holds at least one range. */
   private final TreeMap<LockOwner, Held> held = new TreeMap<>();
@@ -33,7 +35,7 @@ public final class LegacyInodeLocks {
     int pid;
   }
 
-  public LegacyInodeLocks() {}
+  LegacyInodeLocks() {}
 
   LegacyInodeLocks(SnapshotLocks record) {
     record.getHeldList().forEach(this::hold);
@@ -45,13 +47,13 @@ public final class LegacyInodeLocks {
   }
 
   /** Sets the owner's lock on this range, without checking the locks of others. */
-  public void hold(FileLock lock) {
+  void hold(FileLock lock) {
     Held own = held.computeIfAbsent(LockOwner.of(lock), owner -> new Held());
     own.ranges.set(lock.getFirst(), lock.getLast(), isExclusive(lock));
     own.pid = lock.getPid();
   }
 
-  public void release(LockOwner owner, long first, long last) {
+  void release(LockOwner owner, long first, long last) {
     Held own = held.get(owner);
     if (own != null) {
       own.ranges.clear(first, last);
@@ -66,7 +68,7 @@ public final class LegacyInodeLocks {
    *
    * @return false if the owner did not have all of them; then it has none now
    */
-  public boolean keepOnly(LockOwner owner, List<FileLock> kept) {
+  boolean keepOnly(LockOwner owner, List<FileLock> kept) {
     Held own = held.get(owner);
     if (own == null) {
       return false;
@@ -89,27 +91,18 @@ public final class LegacyInodeLocks {
     return lacking.isEmpty();
   }
 
-  public boolean covers(FileLock lock) {
+  boolean covers(FileLock lock) {
     Held own = held.get(LockOwner.of(lock));
     return own != null && own.ranges.covers(lock.getFirst(), lock.getLast(), isExclusive(lock));
   }
 
-  /** Returns the conflicting lock of another owner that begins lowest, or null. */
-  public @Nullable FileLock conflicting(FileLock lock) {
-    LockRanges.Range lowest = null;
-    FileLock found = null;
-    for (Map.Entry<LockOwner, Held> other : held.entrySet()) {
-      LockRanges.Range range = conflict(other.getKey(), other.getValue(), lock);
-      if (range != null && (lowest == null || range.first() < lowest.first())) {
-        lowest = range;
-        found = message(lock.getInode(), other.getKey(), other.getValue().pid, range);
-      }
-    }
-    return found;
+  boolean hasConflict(FileLock lock) {
+    return held.entrySet().stream()
+        .anyMatch(other -> conflict(other.getKey(), other.getValue(), lock) != null);
   }
 
   /** Passes on the owners of all locks that conflict with this one. */
-  public void conflicting(FileLock lock, Consumer<LockOwner> owners) {
+  void conflicting(FileLock lock, Consumer<LockOwner> owners) {
     held.forEach(
         (owner, other) -> {
           if (conflict(owner, other, lock) != null) {
@@ -126,12 +119,12 @@ public final class LegacyInodeLocks {
   /**
    * The waiting requests in the order in which they are granted. The caller may change the list.
    */
-  public List<FileLock> waiting() {
+  List<FileLock> waiting() {
     return waiting;
   }
 
   /** The waiting request with this number, or null. */
-  public @Nullable FileLock waiting(LockOwner owner, long request) {
+  @Nullable FileLock waiting(LockOwner owner, long request) {
     for (FileLock wait : waiting) {
       if (wait.getRequest() == request && LockOwner.of(wait).equals(owner)) {
         return wait;
@@ -141,7 +134,7 @@ public final class LegacyInodeLocks {
   }
 
   /** The place that is kept for this request of an earlier process, or null. */
-  public @Nullable FileLock keptPlace(FileLock request) {
+  @Nullable FileLock keptPlace(FileLock request) {
     for (FileLock wait : waiting) {
       if (wait.getRequest() == KEPT_PLACE && asksTheSame(wait, request)) {
         return wait;
@@ -150,7 +143,7 @@ public final class LegacyInodeLocks {
     return null;
   }
 
-  public static boolean asksTheSame(FileLock one, FileLock other) {
+  static boolean asksTheSame(FileLock one, FileLock other) {
     return LockOwner.of(one).equals(LockOwner.of(other))
         && one.getKind() == other.getKind()
         && one.getFirst() == other.getFirst()
@@ -158,7 +151,7 @@ public final class LegacyInodeLocks {
   }
 
   /** The owners at this node that hold locks or wait for them. */
-  public List<LockOwner> ownersOf(int node) {
+  List<LockOwner> ownersOf(int node) {
     List<LockOwner> owners = new ArrayList<>();
     Iterator<LockOwner> from =
         held.tailMap(new LockOwner(node, Long.MIN_VALUE, false)).keySet().iterator();
@@ -175,12 +168,12 @@ public final class LegacyInodeLocks {
     return owners;
   }
 
-  public boolean isEmpty() {
+  boolean isEmpty() {
     return held.isEmpty() && waiting.isEmpty();
   }
 
   /** The number of ranges and of waiting requests. */
-  public int size() {
+  int size() {
     int size = waiting.size();
     for (Held one : held.values()) {
       size += one.ranges.size();
@@ -201,6 +194,7 @@ public final class LegacyInodeLocks {
         .build();
   }
 
+  @Override
   public SnapshotLocks record(long inode) {
     SnapshotLocks.Builder record = SnapshotLocks.newBuilder();
     held.forEach(
@@ -211,7 +205,8 @@ public final class LegacyInodeLocks {
     return record.addAllWaiting(waiting).build();
   }
 
-  void addTo(Fingerprint print) {
+  @Override
+  public void addTo(Fingerprint print) {
     held.forEach(
         (owner, one) -> {
           print.add(owner.node()).add(owner.number()).add(owner.flock()).add(one.pid);

@@ -1,5 +1,7 @@
-package io.regionfs.metaserver.state.commands;
+package io.regionfs.metaserver.state.legacy;
 
+import io.regionfs.metaserver.state.commands.DelegatedCommands;
+import io.regionfs.metaserver.state.commands.JournalBackupCommands;
 import io.regionfs.metaserver.state.records.Delegations;
 import io.regionfs.metaserver.state.records.Directory;
 import io.regionfs.metaserver.state.records.Entry;
@@ -22,9 +24,8 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * Only for older logs and nodes, which acquire a directory with everything below it, and return it
- * with its files. A tree's inodes are in the same order at every replica, each directory before
- * what is in it.
+ * Old nodes acquired a directory with everything below it, and returned it with its files. A tree's
+ * inodes are in the same order at every replica, each directory before what is in it.
  */
 public final class LegacyTrees {
   /** A larger tree stays with the service. */

@@ -1,4 +1,4 @@
-package io.regionfs.metaserver.state.commands;
+package io.regionfs.metaserver.state.legacy;
 
 import static io.regionfs.metaserver.state.Tree.ROOT;
 import static io.regionfs.metaserver.state.Tree.errno;

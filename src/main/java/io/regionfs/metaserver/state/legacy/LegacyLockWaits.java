@@ -1,6 +1,5 @@
-package io.regionfs.metaserver.state.commands;
+package io.regionfs.metaserver.state.legacy;
 
-import io.regionfs.metaserver.state.records.LegacyInodeLocks;
 import io.regionfs.metaserver.state.records.LockOwner;
 import io.regionfs.proto.FileLock;
 import java.util.ArrayDeque;
@@ -59,7 +58,7 @@ final class LegacyLockWaits {
     return false;
   }
 
-  List<LockOwner> awaitedBy(LockOwner owner) {
+  private List<LockOwner> awaitedBy(LockOwner owner) {
     return waits.getOrDefault(owner, List.of()).stream()
         .flatMap(wait -> obstacles(wait).stream())
         .toList();
