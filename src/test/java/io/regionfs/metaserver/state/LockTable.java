@@ -11,15 +11,15 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SnapshotLocks;
 import java.util.Comparator;
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.stream.LongStream;
 
 /** The locks of a {@link Tree} that three nodes have joined, with short names for commands. */
 public final class LockTable {
   final Tree tree;
-  private final Set<FileLock> waited = new LinkedHashSet<>();
+  private final Map<FileLock, Long> waited = new LinkedHashMap<>();
 
   public LockTable(Tree tree) {
     this.tree = tree;
@@ -58,7 +58,9 @@ public final class LockTable {
   public Reply lock(FileLock.Builder lock) {
     Reply reply = tree.run(Operation.newBuilder().setLock(lock));
     if (reply.getLock().getState() == LockState.LOCK_STATE_WAITING) {
-      waited.add(lock.build());
+      FileLock asked = lock.clone().clearRequest().build();
+      // A new process repeats a request under another number.
+      waited.put(asked, lock.getRequest());
     }
     return reply;
   }
@@ -85,9 +87,8 @@ public final class LockTable {
 
   /** The numbers of the waiting requests that were granted since the last call. */
   public List<Long> granted() {
-    List<FileLock> granted = waited.stream().filter(this::isHeld).toList();
-    granted.forEach(waited::remove);
-    return granted.stream().map(FileLock::getRequest).toList();
+    List<FileLock> granted = waited.keySet().stream().filter(this::isHeld).toList();
+    return granted.stream().map(waited::remove).toList();
   }
 
   private boolean isHeld(FileLock wanted) {
