@@ -1,7 +1,7 @@
 package io.regionfs.cache;
 
+import io.regionfs.model.BoundedMap;
 import io.regionfs.model.InodeId;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 
@@ -12,14 +12,11 @@ import java.util.Optional;
 final class ConfirmedVersions {
   private static final int MOST_FILES = 1024;
 
-  private final Map<InodeId, Long> oldestFirst = new LinkedHashMap<>();
+  private final Map<InodeId, Long> oldestFirst = BoundedMap.fifo(MOST_FILES);
 
   /** The origin had the file's version at this time or later. */
   synchronized void onConfirmed(InodeId file, long nanos) {
     oldestFirst.merge(file, nanos, (known, given) -> given - known > 0 ? given : known);
-    if (oldestFirst.size() > MOST_FILES) {
-      oldestFirst.remove(oldestFirst.keySet().iterator().next());
-    }
   }
 
   synchronized Optional<Long> lastNanos(InodeId file) {

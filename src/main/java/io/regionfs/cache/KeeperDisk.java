@@ -9,13 +9,13 @@ import io.regionfs.data.Origins;
 import io.regionfs.data.Origins.Place;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.BoundedMap;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -47,7 +47,7 @@ final class KeeperDisk {
 
   /** The least recently used first. */
   @GuardedBy("this")
-  private final Map<InodeId, RecentFile> recent = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<InodeId, RecentFile> recent = BoundedMap.lru(MOST_RECENT_FILES);
 
   /** Reads of one piece share its load. */
   private final Map<PieceKey, CompletableFuture<Void>> loading = new ConcurrentHashMap<>();
@@ -112,11 +112,7 @@ final class KeeperDisk {
   }
 
   private synchronized RecentFile recent(InodeId file) {
-    RecentFile found = recent.computeIfAbsent(file, key -> new RecentFile());
-    if (recent.size() > MOST_RECENT_FILES) {
-      recent.remove(recent.keySet().iterator().next());
-    }
-    return found;
+    return recent.computeIfAbsent(file, key -> new RecentFile());
   }
 
   /** The piece of one read. */

@@ -12,6 +12,7 @@ import io.regionfs.data.Origins;
 import io.regionfs.data.Origins.Range;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.BoundedMap;
 import io.regionfs.model.Errno;
 import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
@@ -24,7 +25,6 @@ import java.time.Instant;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -65,7 +65,7 @@ public final class OriginFiles {
 
   /** Of the files with several pieces that were checked last, the oldest first. */
   @GuardedBy("this")
-  private final Map<InodeId, Holes> holes = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<InodeId, Holes> holes = BoundedMap.lru(MOST_MAPPED_FILES);
 
   /** Of all sealed files, also those with a home. */
   private final ByteCounts reads = new ByteCounts();
@@ -156,9 +156,6 @@ public final class OriginFiles {
 
   private synchronized void onMapped(InodeId file, Holes found) {
     holes.put(file, found);
-    if (holes.size() > MOST_MAPPED_FILES) {
-      holes.remove(holes.keySet().iterator().next());
-    }
   }
 
   /** As a check of the file's version has found them. None if there was no check. */

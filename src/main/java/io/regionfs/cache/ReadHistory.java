@@ -1,9 +1,9 @@
 package io.regionfs.cache;
 
+import io.regionfs.model.BoundedMap;
 import io.regionfs.model.InodeId;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
@@ -33,9 +33,9 @@ final class ReadHistory {
   }
 
   /** The latest run of a file comes first. */
-  private final Map<InodeId, Deque<Run>> runs = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<InodeId, Deque<Run>> runs = BoundedMap.lru(MOST_FILES);
 
-  private final Map<PieceOf, Long> missed = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<PieceOf, Long> missed = BoundedMap.lru(MOST_PIECES);
 
   /** Runs that have read a whole file, the oldest first. */
   private final Deque<Run> finished = new ArrayDeque<>();
@@ -73,7 +73,6 @@ final class ReadHistory {
     if (known.size() > RUNS_OF_A_FILE) {
       known.removeLast();
     }
-    limit(runs, MOST_FILES);
     return run.length();
   }
 
@@ -91,18 +90,10 @@ final class ReadHistory {
 
   /** Returns how many bytes of the piece have been missed since it last got memory. */
   synchronized long onMiss(InodeId file, int piece, long bytes) {
-    long all = missed.merge(new PieceOf(file, piece), bytes, Long::sum);
-    limit(missed, MOST_PIECES);
-    return all;
+    return missed.merge(new PieceOf(file, piece), bytes, Long::sum);
   }
 
   synchronized void onAdmitted(InodeId file, int piece) {
     missed.remove(new PieceOf(file, piece));
-  }
-
-  private static void limit(Map<?, ?> oldestFirst, int most) {
-    if (oldestFirst.size() > most) {
-      oldestFirst.remove(oldestFirst.keySet().iterator().next());
-    }
   }
 }

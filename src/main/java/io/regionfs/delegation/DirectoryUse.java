@@ -1,7 +1,7 @@
 package io.regionfs.delegation;
 
+import io.regionfs.model.BoundedMap;
 import java.time.Duration;
-import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
@@ -52,16 +52,7 @@ final class DirectoryUse {
     }
   }
 
-  /** The least recently used one is the first. */
-  private final Map<Long, Directory> directories =
-      new LinkedHashMap<>(16, 0.75f, true) {
-        private static final long serialVersionUID = 1;
-
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<Long, Directory> eldest) {
-          return size() > MOST_REMEMBERED;
-        }
-      };
+  private final Map<Long, Directory> directories = BoundedMap.lru(MOST_REMEMBERED);
 
   private Directory changed(long inode, long now) {
     Directory directory = directories.get(inode);

@@ -1,6 +1,7 @@
 package io.regionfs.meta;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.BoundedMap;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.Evictable;
@@ -12,7 +13,6 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Room;
 import io.regionfs.proto.RoomNeed;
 import io.regionfs.threads.Environment;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
@@ -34,7 +34,7 @@ public final class EvictionCalls {
 
   /** The directories and files that replies have marked as evictable, the oldest first. */
   @GuardedBy("itself")
-  private final Set<InodeId> evictable = new LinkedHashSet<>();
+  private final Set<InodeId> evictable = BoundedMap.fifoSet(MOST_REMEMBERED);
 
   private volatile boolean active;
   private volatile Runnable onActivation = () -> {};
@@ -99,8 +99,8 @@ public final class EvictionCalls {
     synchronized (evictable) {
       for (InodeId inode : inodes) {
         evictable.remove(inode);
-        if (reply.hasEvictable() && evictable.add(inode) && evictable.size() > MOST_REMEMBERED) {
-          evictable.remove(evictable.iterator().next());
+        if (reply.hasEvictable()) {
+          evictable.add(inode);
         }
       }
     }

@@ -3,7 +3,7 @@
  * io.regionfs.model.FsException}.
  *
  * <p>Invariant: nothing here uses another package. Everything is immutable, except {@link
- * io.regionfs.model.LockRanges}.
+ * io.regionfs.model.LockRanges} and {@link io.regionfs.model.BoundedMap}.
  */
 @NullMarked
 package io.regionfs.model;

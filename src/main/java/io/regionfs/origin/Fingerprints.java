@@ -2,10 +2,10 @@ package io.regionfs.origin;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.BoundedMap;
 import io.regionfs.model.InodeId;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -32,14 +32,14 @@ final class Fingerprints {
   private final Environment environment;
 
   @GuardedBy("this")
-  private final Map<InodeId, Print> ofSmall = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<InodeId, Print> ofSmall = BoundedMap.lru(MOST_REMEMBERED);
 
   @GuardedBy("this")
-  private final Map<InodeId, Print> ofLarge = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<InodeId, Print> ofLarge = BoundedMap.lru(MOST_REMEMBERED);
 
   /** By the paths of the files on this host, the oldest first. */
   @GuardedBy("this")
-  private final Map<String, Forerunner> forerunners = new LinkedHashMap<>();
+  private final Map<String, Forerunner> forerunners = BoundedMap.fifo(MOST_REMEMBERED);
 
   private volatile Question others = (file, forerunner) -> null;
 
@@ -64,9 +64,7 @@ final class Fingerprints {
   /** The file has had its version with this fingerprint. The first one counts. */
   synchronized Print remember(InodeId file, Print print) {
     Map<InodeId, Print> all = print.size <= Attributes.SMALL_BYTES ? ofSmall : ofLarge;
-    Print first = all.computeIfAbsent(file, key -> print);
-    limit(all);
-    return first;
+    return all.computeIfAbsent(file, key -> print);
   }
 
   synchronized @Nullable Print own(InodeId file) {
@@ -93,7 +91,6 @@ final class Fingerprints {
     Forerunner known = forerunners.get(path);
     if (known == null || known.ctime <= old.ctime()) {
       forerunners.put(path, new Forerunner(now, ctime, nanos + TAKE_OVER_NANOS));
-      limit(forerunners);
     }
   }
 
@@ -125,11 +122,5 @@ final class Fingerprints {
   @Nullable Print findForerunner(String path, Origin.File file) {
     Print known = ownForerunner(path, file.version());
     return known != null ? known : others.ask(file.inode(), true);
-  }
-
-  private static void limit(Map<?, ?> oldestFirst) {
-    if (oldestFirst.size() > MOST_REMEMBERED) {
-      oldestFirst.remove(oldestFirst.keySet().iterator().next());
-    }
   }
 }

@@ -1,9 +1,9 @@
 package io.regionfs.origin;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.BoundedMap;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.OptionalLong;
 
@@ -17,9 +17,8 @@ import java.util.OptionalLong;
 final class Samples {
   private static final int MOST_REMEMBERED = 100_000;
 
-  /** The most recently used last. */
   @GuardedBy("this")
-  private final Map<InodeId, Long> first = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<InodeId, Long> first = BoundedMap.lru(MOST_REMEMBERED);
 
   private volatile Question others = (host, file, sample) -> true;
 
@@ -51,11 +50,7 @@ final class Samples {
 
   /** Returns whether it is the file's first sample, or equals it. */
   synchronized boolean offer(InodeId file, long sample) {
-    boolean same = first.computeIfAbsent(file, key -> sample) == sample;
-    if (first.size() > MOST_REMEMBERED) {
-      first.remove(first.keySet().iterator().next());
-    }
-    return same;
+    return first.computeIfAbsent(file, key -> sample) == sample;
   }
 
   private synchronized OptionalLong firstOf(InodeId file) {

@@ -8,6 +8,7 @@ import io.regionfs.data.Regions;
 import io.regionfs.data.Slot;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.meta.AllowanceService;
+import io.regionfs.model.BoundedMap;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -39,8 +40,6 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -110,12 +109,14 @@ public final class LentMemory implements Regions {
   private final CleanerWatch cleaners;
 
   /** The layout versions in which the latest regions have left this host, the oldest first. */
-  private final Map<InodeId, Long> departures = Collections.synchronizedMap(new LinkedHashMap<>());
+  private final Map<InodeId, Long> departures =
+      Collections.synchronizedMap(BoundedMap.fifo(MOST_REMEMBERED));
 
   /**
    * The latest files that were deleted, the oldest first. Nobody would free a new region of one.
    */
-  private final Set<InodeId> deletions = Collections.synchronizedSet(new LinkedHashSet<>());
+  private final Set<InodeId> deletions =
+      Collections.synchronizedSet(BoundedMap.fifoSet(MOST_REMEMBERED));
 
   /** Null until this host can reach others. */
   private volatile @Nullable Replication replication;
@@ -693,12 +694,7 @@ public final class LentMemory implements Regions {
     held.runUnderLock(
         () -> {
           region.leftInVersion(version);
-          synchronized (departures) {
-            departures.put(inode, version);
-            if (departures.size() > MOST_REMEMBERED) {
-              departures.remove(departures.keySet().iterator().next());
-            }
-          }
+          departures.put(inode, version);
           remove(inode, region, false, end);
         });
   }
@@ -712,11 +708,7 @@ public final class LentMemory implements Regions {
   }
 
   private void drop(InodeId inode, boolean open) {
-    synchronized (deletions) {
-      if (deletions.add(inode) && deletions.size() > MOST_REMEMBERED) {
-        deletions.remove(deletions.iterator().next());
-      }
-    }
+    deletions.add(inode);
     held.drop(inode);
     directory.forgetLoss(inode);
     Replication now = replication;

@@ -7,6 +7,7 @@ import io.regionfs.meta.Metadata.Closing;
 import io.regionfs.meta.Metadata.Removal;
 import io.regionfs.meta.WaitingCloses;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.BoundedMap;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -78,7 +79,7 @@ public final class DeferredCloses implements WaitingCloses, AutoCloseable {
 
   /** The least recently closed file is the first. */
   @GuardedBy("this")
-  private final Map<InodeId, Series> series = new LinkedHashMap<>();
+  private final Map<InodeId, Series> series = BoundedMap.fifo(MOST_SERIES);
 
   private record Series(int length, long last) {}
 
@@ -169,9 +170,6 @@ public final class DeferredCloses implements WaitingCloses, AutoCloseable {
     boolean goesOn = before != null && opened - before.last < DELAY.toNanos();
     int length = before != null && goesOn ? Math.min(LONG_SERIES, before.length + 1) : 1;
     series.put(key, new Series(length, now));
-    if (series.size() > MOST_SERIES) {
-      series.remove(series.keySet().iterator().next());
-    }
     return length;
   }
 

@@ -2,6 +2,7 @@ package io.regionfs.fs.inodes;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.BoundedMap;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -48,7 +49,7 @@ public final class PrefetchBuffer {
 
   /** By their first file; the least recently used first. */
   @GuardedBy("this")
-  private final Map<InodeId, Listing> listings = new LinkedHashMap<>(16, 0.75f, true);
+  private final Map<InodeId, Listing> listings = BoundedMap.lru(MOST_LISTINGS);
 
   @GuardedBy("this")
   private long held;
@@ -170,9 +171,6 @@ public final class PrefetchBuffer {
     if (listing == null || listing.files != files) {
       listing = new Listing(files);
       listings.put(files.get(0), listing);
-      if (listings.size() > MOST_LISTINGS) {
-        listings.remove(listings.keySet().iterator().next());
-      }
     }
     return listing;
   }

@@ -1,10 +1,10 @@
 package io.regionfs.fuse.activity;
 
+import io.regionfs.model.BoundedMap;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
@@ -29,13 +29,7 @@ public final class RecentNames {
   private final AtomicReferenceArray<@Nullable Named> files = new AtomicReferenceArray<>(MOST);
 
   /** Paths that were asked for: a file may be in use for longer than its name is kept. */
-  private final Map<Long, byte[]> shown =
-      new LinkedHashMap<>(16, 0.75f, true) {
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<Long, byte[]> eldest) {
-          return size() > MOST_SHOWN;
-        }
-      };
+  private final Map<Long, byte[]> shown = BoundedMap.lru(MOST_SHOWN);
 
   private static final class Named {
     private final long inode;
