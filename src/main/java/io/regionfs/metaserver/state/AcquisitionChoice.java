@@ -4,10 +4,9 @@ import io.regionfs.metaserver.state.commands.DelegatedCommands;
 import io.regionfs.metaserver.state.records.Directory;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Inodes.Step;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.AcquireInodes;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -117,27 +116,26 @@ public final class AcquisitionChoice {
 
   /** Returns whether no directory was left out. The trees in the root do not belong together. */
   private boolean takeBelow(Directory top) {
-    Deque<Directory> next = new ArrayDeque<>(List.of(top));
-    boolean[] whole = {true};
-    while (!next.isEmpty() && !isFull()) {
-      next.remove()
-          .visitAfter(
-              0,
-              entry -> {
-                if (isTaken(entry.inode)) {
-                  return true;
-                }
-                Inode inode = inodes.of(entry);
-                if (!(inode instanceof Directory directory)) {
-                  takeAhead(inode);
-                } else if (top.parent != top.id && takeAhead(directory, top)) {
-                  next.add(directory);
-                } else {
-                  whole[0] = false;
-                }
-                return !isFull();
-              });
+    if (isFull()) {
+      return false;
     }
+    boolean[] whole = {true};
+    inodes.walkBelow(
+        top,
+        (parent, entry, inode) -> {
+          if (isTaken(inode.id)) {
+            return Step.SKIP;
+          }
+          Step step = Step.SKIP;
+          if (!(inode instanceof Directory directory)) {
+            takeAhead(inode);
+          } else if (top.parent != top.id && takeAhead(directory, top)) {
+            step = Step.ENTER;
+          } else {
+            whole[0] = false;
+          }
+          return isFull() ? Step.STOP : step;
+        });
     return whole[0] && !isFull();
   }
 

@@ -7,13 +7,12 @@ import io.regionfs.metaserver.state.commands.Renames;
 import io.regionfs.metaserver.state.records.Directory;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Inodes.Step;
 import io.regionfs.metaserver.state.records.Quota;
 import io.regionfs.metaserver.state.records.Quotas;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.SetAttributes;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -64,15 +63,14 @@ public final class QuotaEntrants {
   /** The files among and below them whose memory only their primaries know, with these hosts. */
   public Map<Long, List<NodeId>> unmeasured() {
     Map<Long, List<NodeId>> files = new LinkedHashMap<>();
-    Deque<Inode> next = new ArrayDeque<>(entering);
-    while (!next.isEmpty()) {
-      Inode inode = next.remove();
-      if (inode instanceof Directory directory) {
-        directory.visitAfter(0, entry -> next.add(inodes.of(entry)));
-      } else if (quotas.isUnmeasured(inode)) {
-        files.put(inode.id, inode.layout().primaries());
-      }
-    }
+    inodes.walk(
+        entering,
+        inode -> {
+          if (!inode.isDirectory() && quotas.isUnmeasured(inode)) {
+            files.put(inode.id, inode.layout().primaries());
+          }
+          return Step.ENTER;
+        });
     return files;
   }
 }

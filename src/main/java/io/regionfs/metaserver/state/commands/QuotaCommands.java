@@ -6,6 +6,7 @@ import io.regionfs.metaserver.state.records.FileAllowance;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.InodeTable;
 import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.metaserver.state.records.Inodes.Step;
 import io.regionfs.metaserver.state.records.Quota;
 import io.regionfs.metaserver.state.records.Quota.Use;
 import io.regionfs.metaserver.state.records.Quotas;
@@ -14,13 +15,12 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.MeasuredFile;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetQuota;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Sets quotas, and lets inodes count for other quotas when they move. */
 public final class QuotaCommands {
@@ -83,21 +83,14 @@ public final class QuotaCommands {
   /** EXDEV if a file below has a name elsewhere: it could only count for one of both. */
   private void checkNamesBelow(Directory top) {
     Map<Inode, List<ByteString>> names = new LinkedHashMap<>(); // all replicas name the same file
-    Deque<Directory> next = new ArrayDeque<>(List.of(top));
-    while (!next.isEmpty()) {
-      next.remove()
-          .visitAfter(
-              0,
-              entry -> {
-                Inode inode = inodes.of(entry);
-                if (inode instanceof Directory directory && !quotas.isLimited(inode.id)) {
-                  next.add(directory);
-                } else if (!inode.isDirectory() && inode.links > 1) {
-                  names.computeIfAbsent(inode, file -> new ArrayList<>()).add(entry.name());
-                }
-                return true;
-              });
-    }
+    inodes.walkBelow(
+        top,
+        (parent, entry, inode) -> {
+          if (!inode.isDirectory() && inode.links > 1) {
+            names.computeIfAbsent(inode, file -> new ArrayList<>()).add(entry.name());
+          }
+          return inode.isDirectory() && quotas.isLimited(inode.id) ? Step.SKIP : Step.ENTER;
+        });
     names.forEach(
         (file, found) -> {
           if (file.links > found.size()) {
@@ -136,47 +129,38 @@ public final class QuotaCommands {
    * Returns how much it is, with what is below directories that have a quota of their own.
    */
   private Use recharge(Directory top, long from, long to) {
-    Use use = Use.NONE;
-    Deque<Directory> next = new ArrayDeque<>(List.of(top));
-    while (!next.isEmpty()) {
-      for (Inode inode : children(next.remove())) {
-        if (inode.quota == from) { // else a file whose other name was here, too
+    Use[] use = {Use.NONE};
+    inodes.walkBelow(
+        top,
+        (parent, entry, inode) -> {
+          if (inode.quota != from) {
+            return Step.SKIP; // a file whose other name was here, too
+          }
           inodes.recharge(inode, to);
-          use = use.plus(quotas.use(inode)).plus(below(inode, to, next));
-        }
-      }
-    }
-    return use;
+          use[0] = use[0].plus(quotas.use(inode));
+          Quota own = ownQuota(inode);
+          if (own == null) {
+            return Step.ENTER;
+          }
+          own.above = to;
+          use[0] = use[0].plus(own.use());
+          return Step.SKIP;
+        });
+    return use[0];
   }
 
-  private Use below(Inode inode, long above, Deque<Directory> next) {
-    Quota own = inode.isDirectory() ? quotas.find(inode.id) : null;
-    if (own != null) {
-      own.above = above;
-      return own.use();
-    }
-    if (inode instanceof Directory directory) {
-      next.add(directory);
-    }
-    return Use.NONE;
-  }
-
-  private List<Inode> children(Directory directory) {
-    List<Inode> children = new ArrayList<>(directory.count());
-    directory.visitAfter(0, entry -> children.add(inodes.of(entry)));
-    return children;
+  private @Nullable Quota ownQuota(Inode inode) {
+    return inode.isDirectory() ? quotas.find(inode.id) : null;
   }
 
   /** The memory of an inode and of everything below it is limited from now on. */
   private void limited(Inode top) {
-    Deque<Inode> next = new ArrayDeque<>(List.of(top));
-    while (!next.isEmpty()) {
-      Inode inode = next.remove();
-      quotas.limited(inode);
-      if (inode instanceof Directory directory) {
-        next.addAll(children(directory));
-      }
-    }
+    inodes.walk(
+        List.of(top),
+        inode -> {
+          quotas.limited(inode);
+          return Step.ENTER;
+        });
   }
 
   // ---- moves
@@ -239,10 +223,11 @@ public final class QuotaCommands {
     boolean limits = quotas.limitBytes(to, 0) && !quotas.limitBytes(from, 0);
     quotas.count(from, size, -1);
     inodes.recharge(inode, to);
-    Deque<Directory> next = new ArrayDeque<>();
-    Use unused = below(inode, to, next);
-    for (Directory directory : next) {
-      unused = recharge(directory, from, to);
+    Quota own = ownQuota(inode);
+    if (own != null) {
+      own.above = to;
+    } else if (inode instanceof Directory directory) {
+      Use unused = recharge(directory, from, to);
     }
     quotas.count(to, size, 1);
     if (limits) {
@@ -266,34 +251,29 @@ public final class QuotaCommands {
    * file among it has a name elsewhere.
    */
   public Use size(Inode top) {
-    Use size = quotas.use(top);
+    Use[] size = {Use.NONE};
     Map<Inode, Integer> names = new HashMap<>();
-    noteName(top, names);
-    Deque<Inode> next = new ArrayDeque<>(List.of(top));
-    while (!next.isEmpty()) {
-      Inode inode = next.remove();
-      Quota own = inode.isDirectory() ? quotas.find(inode.id) : null;
-      if (own != null) {
-        size = size.plus(own.use());
-      } else if (inode instanceof Directory directory) {
-        for (Inode child : children(directory)) {
-          if (child.quota == top.quota && noteName(child, names)) {
-            size = size.plus(quotas.use(child));
+    inodes.walk(
+        List.of(top),
+        inode -> {
+          if (inode.quota == top.quota && noteName(inode, names)) {
+            size[0] = size[0].plus(quotas.use(inode));
           }
-          if (child.isDirectory()) {
-            next.add(child);
+          Quota own = ownQuota(inode);
+          if (own != null) {
+            size[0] = size[0].plus(own.use());
           }
-        }
-      }
-      if (size.inodes() > MOST_MOVED && quotas.isEnforced()) {
-        throw new RefusedException(
-            Errno.EXDEV, "more than " + MOST_MOVED + " files do not move to another quota at once");
-      }
-    }
+          if (size[0].inodes() > MOST_MOVED && quotas.isEnforced()) {
+            throw new RefusedException(
+                Errno.EXDEV,
+                "more than " + MOST_MOVED + " files do not move to another quota at once");
+          }
+          return own == null ? Step.ENTER : Step.SKIP;
+        });
     if (quotas.isEnforced() && names.entrySet().stream().anyMatch(QuotaCommands::isElsewhere)) {
       throw new RefusedException(Errno.EXDEV, "a file cannot have names under different quotas");
     }
-    return size;
+    return size[0];
   }
 
   /** Returns whether this is the first name of the inode that is seen. */

@@ -11,12 +11,15 @@ import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Removal;
+import java.util.ArrayDeque;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
+import java.util.Queue;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -139,6 +142,60 @@ public final class Inodes {
             });
       }
     }
+  }
+
+  /** How a walk goes on after an inode. For a file, ENTER and SKIP are the same. */
+  public enum Step {
+    ENTER,
+    SKIP,
+    STOP
+  }
+
+  /** Gets each name that a walk finds. It must not add or remove names. */
+  @FunctionalInterface
+  public interface NameVisitor {
+    Step visit(Directory parent, Entry entry, Inode inode);
+  }
+
+  /**
+   * Visits the names below a directory, breadth first and in the order of their cookies, which is
+   * the same at all replicas. A file is visited once for each name.
+   */
+  public void walkBelow(Directory top, NameVisitor visitor) {
+    walkBelow(new ArrayDeque<>(List.of(top)), visitor);
+  }
+
+  private void walkBelow(Queue<Directory> left, NameVisitor visitor) {
+    boolean goesOn = true;
+    while (goesOn && !left.isEmpty()) {
+      Directory parent = left.remove();
+      goesOn =
+          parent.visitAfter(
+              0,
+              entry -> {
+                Inode inode = of(entry);
+                return follow(visitor.visit(parent, entry, inode), inode, left);
+              });
+    }
+  }
+
+  /** Visits these inodes, and then those below them as {@link #walkBelow} does. */
+  public void walk(List<Inode> tops, Function<Inode, Step> visitor) {
+    Queue<Directory> left = new ArrayDeque<>();
+    for (Inode top : tops) {
+      if (!follow(visitor.apply(top), top, left)) {
+        return;
+      }
+    }
+    walkBelow(left, (parent, entry, inode) -> visitor.apply(inode));
+  }
+
+  /** Returns whether the walk goes on. */
+  private static boolean follow(Step step, Inode inode, Queue<Directory> left) {
+    if (step == Step.ENTER && inode instanceof Directory directory) {
+      left.add(directory);
+    }
+    return step != Step.STOP;
   }
 
   /** To be called when a directory has been restored with its entries and their inodes. */

@@ -1,12 +1,11 @@
 package io.regionfs.metaserver.state.records;
 
+import io.regionfs.metaserver.state.records.Inodes.Step;
 import io.regionfs.metaserver.state.records.Quota.Use;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.QuotaDifference;
 import io.regionfs.proto.QuotasChecked;
 import io.regionfs.proto.Reply;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -40,21 +39,12 @@ public final class QuotaCheck {
 
   /** Whether what has one name counts for the nearest quota above this name. */
   private void compareWithNames() {
-    Deque<Directory> next = new ArrayDeque<>();
-    next.add(inodes.directory(InodeId.ROOT.value()));
-    while (!next.isEmpty()) {
-      Directory directory = next.remove();
-      long nearest = quotas.within(directory);
-      directory.visitAfter(
-          0,
-          entry -> {
-            compare(inodes.of(entry), nearest);
-            if (inodes.of(entry) instanceof Directory child) {
-              next.add(child);
-            }
-            return true;
-          });
-    }
+    inodes.walkBelow(
+        inodes.directory(InodeId.ROOT.value()),
+        (parent, entry, inode) -> {
+          compare(inode, quotas.within(parent));
+          return Step.ENTER;
+        });
   }
 
   private void compare(Inode inode, long nearest) {
