@@ -99,7 +99,10 @@ public final class FuseMount implements AutoCloseable {
         };
     this.service = new RequestService(channel, fileSystem, clock, options.squashRoot(), records);
     service.caches().use(connection.features);
-    service.pageCache().configure(options.pageCache(), features().has(HostFeature.DIRECT_MMAP));
+    service
+        .caches()
+        .pageCache()
+        .configure(options.pageCache(), features().has(HostFeature.DIRECT_MMAP));
     this.handover = new MountHandover(fd, service, records, transport.transport());
     IntFunction<TransferBuffer> buffers = bytes -> handover.prepared(fileSystem.newBuffer(bytes));
     this.requestLoop =
@@ -276,7 +279,7 @@ public final class FuseMount implements AutoCloseable {
       mount.handover.expectCrashes();
     }
     InheritedFiles inherited = InheritedFiles.reopen(fileSystem, records.handles());
-    mount.service.restore(inherited);
+    mount.service.dispatcher().restore(inherited.files());
     inherited.resumeLocks(records.locks(), takeover.lostLocks());
     takeover.reopened(mount.handover);
     mount.service.mountedAt(mountPoint);
@@ -402,17 +405,17 @@ public final class FuseMount implements AutoCloseable {
 
   /** Files that the kernel now reads, writes and maps itself. */
   public int passedFiles() {
-    return service.passedFiles();
+    return service.passThrough().files();
   }
 
   /** How often files were opened that the kernel reads, writes and maps itself. */
   public long passedOpens() {
-    return service.passedOpens();
+    return service.passThrough().opens();
   }
 
   /** How the kernel's page cache was used since the start. */
   public PageCache.Counts pageCache() {
-    return service.pageCache().counts();
+    return service.caches().pageCache().counts();
   }
 
   /** What programs have done in it since the start. */
@@ -421,11 +424,11 @@ public final class FuseMount implements AutoCloseable {
   }
 
   public ChangeFence changes() {
-    return service.changes();
+    return service.dispatcher().changes();
   }
 
   public ControlAttributes control() {
-    return service.control();
+    return service.dispatcher().control();
   }
 
   /** Threads that serve it now. */

@@ -5,11 +5,7 @@ import io.regionfs.fuse.activity.MountActivity;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.cache.notices.PendingPageWrites;
-import io.regionfs.fuse.cache.pages.PageCache;
-import io.regionfs.fuse.handlers.ChangeFence;
-import io.regionfs.fuse.handlers.ControlAttributes;
 import io.regionfs.fuse.handlers.Dispatcher;
-import io.regionfs.fuse.handlers.InheritedFiles;
 import io.regionfs.fuse.protocol.FuseChannel;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.Request;
@@ -76,14 +72,6 @@ public final class RequestService implements RequestHandler {
     caches.begin();
   }
 
-  ChangeFence changes() {
-    return dispatcher.changes();
-  }
-
-  ControlAttributes control() {
-    return dispatcher.control();
-  }
-
   /** Programs can use the mount from now on. */
   void mountedAt(Path mountPoint) {
     caches.mountedAt(mountPoint);
@@ -102,6 +90,14 @@ public final class RequestService implements RequestHandler {
     return caches;
   }
 
+  Dispatcher dispatcher() {
+    return dispatcher;
+  }
+
+  PassThrough passThrough() {
+    return passThrough;
+  }
+
   RequestGate gate() {
     return gate;
   }
@@ -110,28 +106,9 @@ public final class RequestService implements RequestHandler {
     return notices;
   }
 
-  /** As {@link Dispatcher#restore}. */
-  void restore(InheritedFiles inherited) {
-    dispatcher.restore(inherited.files());
-  }
-
-  PageCache pageCache() {
-    return caches.pageCache();
-  }
-
   /** What was served since the start. */
   MountActivity activity() {
     return activity;
-  }
-
-  /** Opens since the start of files that the kernel uses itself. */
-  long passedOpens() {
-    return passThrough.opens();
-  }
-
-  /** Files that the kernel uses itself now. */
-  int passedFiles() {
-    return passThrough.files();
   }
 
   @Override

@@ -13,10 +13,12 @@ public final class Worker implements Runnable {
 
   private final WorkerPool pool;
   private final RequestSources sources;
+  private final RequestHandler handler;
 
-  Worker(WorkerPool pool, RequestSources sources) {
+  Worker(WorkerPool pool, RequestSources sources, RequestHandler handler) {
     this.pool = pool;
     this.sources = sources;
+    this.handler = handler;
   }
 
   @Override
@@ -32,12 +34,12 @@ public final class Worker implements Runnable {
         }
         idle = false;
         Request request = source.request();
-        pool.received(request);
+        handler.received(request);
         // This comes before another thread can read the INTERRUPT for the request.
         current.begin(request);
         source.noted();
         pool.taken();
-        pool.serve(request, source.reply());
+        handler.serve(request, source.reply());
         source.settle();
         current.end();
         told = !pool.served();

@@ -2,8 +2,6 @@ package io.regionfs.fuse.transport;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.fuse.protocol.Reply;
-import io.regionfs.fuse.protocol.Request;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -176,15 +174,6 @@ public final class WorkerPool {
     return current;
   }
 
-  /** The calling thread has a request that it will serve. */
-  void received(Request request) {
-    handler.received(request);
-  }
-
-  void serve(Request request, Reply reply) {
-    handler.serve(request, reply);
-  }
-
   /** The calling thread has received a request. */
   void taken() {
     int waiting = idle.decrementAndGet();
@@ -311,7 +300,7 @@ public final class WorkerPool {
   @CanIgnoreReturnValue
   @GuardedBy("this")
   private boolean startThread() {
-    Worker worker = new Worker(this, sources);
+    Worker worker = new Worker(this, sources, handler);
     Thread thread = DaemonThreads.create(worker, name + "-" + ++started);
     int others = total.getAndIncrement();
     idle.incrementAndGet();
