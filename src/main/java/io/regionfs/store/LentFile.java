@@ -24,7 +24,7 @@ final class LentFile implements BackingFile {
 
   @Override
   public int descriptor() {
-    return mode.descriptor();
+    return mode.file().descriptor();
   }
 
   @Override

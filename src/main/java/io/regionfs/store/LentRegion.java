@@ -210,7 +210,7 @@ public final class LentRegion {
       PassthroughMode direct = lentSlot.direct();
       if (direct != null && !direct.readsMemory(offset, length)) {
         requireStaging(length, staging);
-        sink.accept(staging.address(), direct.read(offset, length, staging.address()));
+        sink.accept(staging.address(), direct.file().read(offset, length, staging.address()));
         return;
       }
       int bytes = (int) Math.max(0, Math.min(length, slot.size() - offset));
@@ -468,7 +468,7 @@ public final class LentRegion {
       long size = direct != null ? direct.sync() : slot.size();
       long found = -1;
       if (direct != null) {
-        found = direct.seek(offset, hole);
+        found = direct.file().seek(offset, hole);
       } else if (offset < size) {
         found = hole ? memory.extents().nextGap(offset) : memory.extents().nextMember(offset);
       }
@@ -488,7 +488,7 @@ public final class LentRegion {
     }
     try {
       PassthroughMode direct = lentSlot.direct();
-      long bytes = direct != null ? direct.heldBytes() : slot.allocatedBytes();
+      long bytes = direct != null ? direct.file().state().bytes() : slot.allocatedBytes();
       if (bytes < Pages.HUGE_BYTES) {
         return NOTHING_HUGE;
       }
@@ -509,11 +509,11 @@ public final class LentRegion {
       ExtentSet extents = memory.extents();
       long end = offset;
       while (true) {
-        long start = direct != null ? direct.seek(end, false) : extents.nextMember(end);
+        long start = direct != null ? direct.file().seek(end, false) : extents.nextMember(end);
         if (start < 0) {
           return -1;
         }
-        end = direct != null ? direct.seek(start, true) : extents.nextGap(start);
+        end = direct != null ? direct.file().seek(start, true) : extents.nextGap(start);
         long first = Pages.upHuge(start);
         if (end - first >= Pages.HUGE_BYTES) {
           memory.collapse(first);

@@ -136,14 +136,6 @@ final class PassthroughMode {
   }
 
   /**
-   * To be called when the kernel gets the file again, after it closed the file while programs still
-   * used it.
-   */
-  void begunAgain() {
-    file.forgetReads();
-  }
-
-  /**
    * Makes the region an ordinary one again. The caller holds the exclusive lock, and the kernel no
    * longer uses the file.
    */
@@ -164,8 +156,9 @@ final class PassthroughMode {
     }
   }
 
-  int descriptor() {
-    return file.descriptor();
+  /** Readers hold the shared lock. To be closed once, after all other use of this mode. */
+  PassthroughFile file() {
+    return file;
   }
 
   /**
@@ -185,11 +178,6 @@ final class PassthroughMode {
     return atimeNanos == 0 ? null : Slot.instant(atimeNanos);
   }
 
-  /** Memory that the file holds now. */
-  long heldBytes() {
-    return file.state().bytes();
-  }
-
   /** See {@link io.regionfs.data.BackingFile#takeFullMemoryMark}. */
   boolean takeFullMemoryMark() {
     boolean before = wasFull;
@@ -204,11 +192,6 @@ final class PassthroughMode {
     if (file.isTmpfsFull()) {
       wasFull = true;
     }
-  }
-
-  /** To be called once, after all other methods. */
-  void closeFile() {
-    file.close();
   }
 
   /**
@@ -273,13 +256,6 @@ final class PassthroughMode {
    */
   boolean readsMemory(long offset, int length) {
     return isKnown(offset, offset + length);
-  }
-
-  /**
-   * Reads by a system call, and returns the number of bytes read. The caller holds the shared lock.
-   */
-  int read(long offset, int length, long target) {
-    return file.read(offset, length, target);
   }
 
   /** The caller holds the shared lock. */
@@ -413,11 +389,6 @@ final class PassthroughMode {
             untouched.add(touched, to);
           }
         });
-  }
-
-  /** The offset that lseek(2) finds, −1 if there is none. The caller holds the shared lock. */
-  long seek(long offset, boolean hole) {
-    return file.seek(offset, hole);
   }
 
   /**

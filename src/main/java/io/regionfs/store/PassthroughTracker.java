@@ -54,7 +54,7 @@ final class PassthroughTracker {
       if (mode == null) {
         mode = enter();
       } else {
-        mode.begunAgain();
+        mode.file().forgetReads(); // the kernel gets the file again
       }
       given = true;
       return mode;
@@ -91,7 +91,7 @@ final class PassthroughTracker {
   boolean end(PassthroughMode mode) {
     mode.onGrowth(null);
     if (!lock.exclusiveIfAlive()) {
-      mode.closeFile();
+      mode.file().close();
       return true;
     }
     try {
@@ -133,7 +133,7 @@ final class PassthroughTracker {
     try {
       mode.leave();
     } finally {
-      mode.closeFile();
+      mode.file().close();
     }
     return true;
   }
@@ -199,7 +199,7 @@ final class PassthroughTracker {
   /** Closes the file, unless the kernel has it. In that case {@link #end} closes it. */
   private void closeUnlessGiven(PassthroughMode mode) {
     if (!given) {
-      mode.closeFile();
+      mode.file().close();
     }
   }
 }
