@@ -64,7 +64,7 @@ final class MemoryReserve implements AutoCloseable {
     this.changedAt = environment.nanos();
     this.refusedAt = changedAt;
     this.task = new DeferredTask(environment, "memory-reserve", this::checkOrLog);
-    memory.whenMemoryIsTaken(this::checkSoon);
+    memory.spare().budget().watchBy(this::checkSoon);
     evictions.whenActivated(this::checkSoon);
     checkSoon();
   }
@@ -81,7 +81,7 @@ final class MemoryReserve implements AutoCloseable {
     }
     try {
       check();
-      if (memory.mayGrowUnseen()) {
+      if (memory.spare().budget().hasDirectRegions()) {
         task.runWithin(isRecent(changedAt) ? BUSY_PAUSE : QUIET_PAUSE);
       }
     } catch (FsException | IOException e) {

@@ -866,19 +866,6 @@ public final class LentMemory implements Regions {
     return offeredBytes() - takenBytes();
   }
 
-  /**
-   * Adds a listener that is told that memory was taken, or that {@link #mayGrowUnseen} has become
-   * true. The listener runs under the locks of regions, so it must be quick and must not wait.
-   */
-  public void whenMemoryIsTaken(Runnable listener) {
-    host.budget().watchBy(listener);
-  }
-
-  /** Whether the kernel has files by passthrough, to which it gives memory without asking. */
-  public boolean mayGrowUnseen() {
-    return host.budget().hasDirectRegions();
-  }
-
   /** The memory that new files cannot get: that of regions, backups and held cached copies. */
   public long takenBytes() {
     return host.budget().usedBytes() + spare.heldBytes();

@@ -2,6 +2,7 @@ package io.regionfs.store;
 
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.memory.MemoryWatch;
+import io.regionfs.store.files.Budget;
 import io.regionfs.store.files.MemoryDirectory;
 import io.regionfs.store.slots.SlotTable;
 import io.regionfs.threads.Environment;
@@ -13,9 +14,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory that the {@link io.regionfs.store.files.Budget} has left. One {@link Borrower} may
- * keep regions there, and has to give them up when ordinary regions need the memory. Safe for use
- * by many threads.
+ * The memory that the {@link Budget} has left. One {@link Borrower} may keep regions there, and has
+ * to give them up when ordinary regions need the memory. Safe for use by many threads.
  */
 public final class SpareRegions {
   /** Keeps {@link SpareRegion}s. */
@@ -95,14 +95,9 @@ public final class SpareRegions {
     host.budget().requireSpare(bytes);
   }
 
-  /** Of ordinary and spare regions together. */
-  public long limitBytes() {
-    return host.budget().limitBytes();
-  }
-
-  /** What ordinary regions take. */
-  public long regionBytes() {
-    return host.budget().usedBytes();
+  /** Its limit is for ordinary and spare regions together. Only ordinary ones count as used. */
+  public Budget budget() {
+    return host.budget();
   }
 
   /** What spare regions take. */
@@ -111,16 +106,12 @@ public final class SpareRegions {
     return made == null ? 0 : made.usedBytes();
   }
 
-  /** Whether the kernel may give memory to ordinary regions, which it tells nobody. */
-  public boolean mayShrinkUnseen() {
-    return host.budget().hasDirectRegions();
-  }
-
-  /** What the kernel has given to ordinary regions beyond {@link #regionBytes}. */
+  /** What the kernel has given to ordinary regions beyond {@link Budget#usedBytes}. */
   public long uncountedBytes() throws IOException {
     return lentTmpfs == null
         ? 0
-        : Math.max(0, lentTmpfs.getTotalSpace() - lentTmpfs.getUnallocatedSpace() - regionBytes());
+        : Math.max(
+            0, lentTmpfs.getTotalSpace() - lentTmpfs.getUnallocatedSpace() - budget().usedBytes());
   }
 
   /** The tmpfs that spare regions share with other programs; null if they have their own. */

@@ -328,7 +328,7 @@ public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Own
 
   /** Runs again while programs can change the memory without a word to this process. */
   private void trim() {
-    if (spare.mayShrinkUnseen()) {
+    if (spare.budget().hasDirectRegions()) {
       requestTrim();
     }
     try {

@@ -61,7 +61,7 @@ final class CopyBudget {
 
   /** Of regions and copies together. Pieces that are admitted but awaited have no memory yet. */
   long filledBytes() {
-    return spare.regionBytes() + spare.filledBytes() - linkedBytes.get();
+    return spare.budget().usedBytes() + spare.filledBytes() - linkedBytes.get();
   }
 
   void setCeiling(long limitBytes) {
@@ -70,26 +70,28 @@ final class CopyBudget {
 
   /** What programs and regions leave to copies, whatever this host lends. May be negative. */
   long belowCeilingBytes() {
-    return ceilingBytes - spare.regionBytes();
+    return ceilingBytes - spare.budget().usedBytes();
   }
 
   /** The memory that regions and programs leave to copies. */
   long roomBytes() {
-    return Math.max(0, Math.min(spare.limitBytes(), ceilingBytes) - spare.regionBytes());
+    return Math.max(
+        0, Math.min(spare.budget().limitBytes(), ceilingBytes) - spare.budget().usedBytes());
   }
 
   /** By how much regions and copies together are too large; negative: what is free. */
   long excessBytes() {
     return Math.max(
-        overBudgetBytes(), spare.regionBytes() + bytes.get() - linkedBytes.get() - ceilingBytes);
+        overBudgetBytes(),
+        spare.budget().usedBytes() + bytes.get() - linkedBytes.get() - ceilingBytes);
   }
 
   private long overBudgetBytes() {
-    return spare.regionBytes()
+    return spare.budget().usedBytes()
         + uncountedBytes
         + bytes.get()
         - replacedBytes.get()
-        - spare.limitBytes();
+        - spare.budget().limitBytes();
   }
 
   /** Whether evictions would help, or regions have to be refused. */

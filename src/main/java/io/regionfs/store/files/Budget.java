@@ -34,7 +34,8 @@ public final class Budget {
   }
 
   /**
-   * @param watcher is called when regions get memory or become direct, and must not wait
+   * @param watcher is called when regions get memory or become direct. It runs under the locks of
+   *     regions, and must not wait
    */
   public void watchBy(Runnable watcher) {
     watchers.add(watcher);
