@@ -184,9 +184,12 @@ final class Failover implements AutoCloseable {
     Held backup = held.all().get(inode);
     if (backup != null && !backup.home().equals(NodeId.NONE)) {
       ask(backup.home(), List.of(inode), Map.of(inode, backup));
-      if (replicator.incoming().isHeldBack(inode, backup.number())
+      if (replicator.incoming().journals().holdsBack(inode, backup.number())
           && hosts.findMissing(List.of(inode), backup.home()).getMissing().getInodesCount() > 0) {
-        replicator.incoming().finishJournal(backup.number()); // its node may keep it open for long
+        replicator
+            .incoming()
+            .journals()
+            .finishNow(backup.number()); // its node may keep it open for long
         replacePrimary(inode, backup, true);
       }
     }
@@ -247,7 +250,7 @@ final class Failover implements AutoCloseable {
         () -> {
           if (backup.equals(held.all().get(inode))
               && !held.isCandidate(inode)
-              && !replicator.incoming().isHeldBack(inode, backup.number())) {
+              && !replicator.incoming().journals().holdsBack(inode, backup.number())) {
             findRole(inode, backup, homes::attributes, IfUnlisted.DROP, null);
           }
         });
@@ -391,7 +394,7 @@ final class Failover implements AutoCloseable {
             }
           } else if (held.isCandidate(inode)) { // an answer was lost
             fenceAndFindRole(inode, backup, false);
-          } else if (replicator.incoming().isHeldBack(inode, backup.number())) {
+          } else if (replicator.incoming().journals().holdsBack(inode, backup.number())) {
             LOG.trace("the journal that made the backup of region {} is still here", inode);
           } else if (backup.home().equals(NodeId.NONE)) {
             findRole(inode, backup, homes::attributes, IfUnlisted.ASK_PRIMARY, null);

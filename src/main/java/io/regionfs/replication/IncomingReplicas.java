@@ -63,14 +63,8 @@ public final class IncomingReplicas {
     return !journals.isEmpty();
   }
 
-  /** As {@link HeldJournals#finishNow}. */
-  void finishJournal(long number) {
-    journals.finishNow(number);
-  }
-
-  /** As {@link HeldJournals#holdsBack}. */
-  boolean isHeldBack(InodeId inode, long number) {
-    return journals.holdsBack(inode, number);
+  HeldJournals journals() {
+    return journals;
   }
 
   /** Begins an empty backup for another host's region. */
