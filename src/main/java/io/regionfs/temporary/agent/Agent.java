@@ -117,8 +117,8 @@ public final class Agent {
     perform(AgentCall.READ_PROBES, files -> mount().read(files.names()));
     perform(AgentCall.REMOVE_PROBES, files -> mount().remove(files.names()));
     perform(AgentCall.FORGET, hosts -> share().forget(hosts.names()));
-    answer(AgentCall.ALIVE, hosts -> new AgentCall.Names(share().alive(hosts.names())));
-    perform(AgentCall.TAKE_NO_FILES, none -> share().takeNoFiles());
+    answer(AgentCall.ALIVE, hosts -> new AgentCall.Names(share().processes().alive(hosts.names())));
+    perform(AgentCall.TAKE_NO_FILES, none -> share().processes().takeNoFiles());
     StepWarnings steps = new StepWarnings(shareEnd::onWarning);
     perform(
         AgentCall.KEEP,
@@ -149,7 +149,7 @@ public final class Agent {
         plan -> new AgentCall.Text(ports.freeAddress(plan.member(share().host()).orElseThrow())));
     perform(AgentCall.START_REPLICA, plan -> share().startJoiningReplica(plan));
     answer(AgentCall.SERVICE, plan -> new ServiceCalls(plan, work.secret()).state());
-    answer(AgentCall.REPLICA_RUNS, none -> new AgentCall.Answer(share().replicaRuns()));
+    answer(AgentCall.REPLICA_RUNS, none -> new AgentCall.Answer(share().processes().replicaRuns()));
     answer(
         AgentCall.HAS_LEADER,
         plan -> new AgentCall.Answer(new ServiceCalls(plan, work.secret()).hasLeader()));

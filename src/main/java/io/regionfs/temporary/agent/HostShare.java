@@ -53,6 +53,10 @@ final class HostShare {
     lock.close();
   }
 
+  HostProcesses processes() {
+    return processes;
+  }
+
   Path mountPoint() {
     return processes.mountPoint();
   }
@@ -134,10 +138,6 @@ final class HostShare {
     return self.host();
   }
 
-  boolean replicaRuns() {
-    return processes.replicaRuns();
-  }
-
   synchronized AgentCall.Adopted adopt(ClusterPlan plan) throws IOException, InterruptedException {
     checkNotEnding();
     store(plan);
@@ -177,19 +177,11 @@ final class HostShare {
     hosts.forEach(processes::forget);
   }
 
-  List<String> alive(List<String> hosts) {
-    return processes.alive(hosts);
-  }
-
   /** Has the mount refuse changes until {@link #end}. */
   synchronized void freeze() {
     checkNotEnding();
     state.onFrozen(true);
     processes.freeze(true);
-  }
-
-  void takeNoFiles() {
-    processes.takeNoFiles();
   }
 
   /** Without a step of the job, a host's share does not end with it. */
