@@ -54,10 +54,6 @@ public record ArchivedFile(
         Map.of(), null);
   }
 
-  public ArchivedFile withSegments(List<Segment> data) {
-    return withContents(size, data, modified);
-  }
-
   public ArchivedFile withContents(long length, List<Segment> data, Instant time) {
     return new ArchivedFile(
         name, type, mode, uid, gid, major, minor, link, sameAs, length, data, accessed, time,

@@ -117,15 +117,8 @@ public final class Node implements ServingProcess {
   /**
    * Starts a node and returns when the mount can be used.
    *
-   * @throws IOException or CommandException or FsException with a message for the user
-   */
-  public static Node start(NodeOptions options, Launch launch)
-      throws IOException, InterruptedException {
-    return start(options, launch, ServiceProbe.PATIENCE);
-  }
-
-  /**
    * @param patience how long to wait for the metadata service
+   * @throws IOException or CommandException or FsException with a message for the user
    */
   public static Node start(NodeOptions options, Launch launch, Duration patience)
       throws IOException, InterruptedException {

@@ -27,10 +27,6 @@ public record Changes(List<Long> version, @Nullable List<Range> ranges) {
       return to == Long.MAX_VALUE ? to : to - from;
     }
 
-    public boolean overlaps(Range other) {
-      return from < other.to && other.from < to;
-    }
-
     public static List<Range> listOf(ExtentSet set) {
       List<Range> ranges = new ArrayList<>();
       set.forEach(0, Long.MAX_VALUE, (from, to) -> ranges.add(new Range(from, to)));

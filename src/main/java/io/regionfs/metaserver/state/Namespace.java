@@ -583,11 +583,6 @@ public final class Namespace {
     return replyCache.hasSession(client);
   }
 
-  /** The time of the client's last command, in nanoseconds since 1970; 0 if it has no session. */
-  public long lastHeard(long clientId) {
-    return replyCache.lastHeard(clientId);
-  }
-
   /** Returns the reply to this command if it was applied before, or else null. Changes nothing. */
   public @Nullable Reply answered(long clientId, long sequence) {
     return replyCache.repeated(clientId, sequence);

@@ -98,12 +98,14 @@ class ReplyCacheTest {
     tree.unlink(ROOT, "f1");
     run(creation(6, 2, 0).setStamp(Messages.time(DAY_SECONDS * 2 * 1_000_000_000L)));
     assertThat(tree.namespace.clients()).containsExactly(5L, 6L);
-    assertThat(tree.namespace.lastHeard(5)).isPositive().isLessThan(tree.namespace.lastHeard(6));
+    assertThat(tree.namespace.replyCache().lastHeard(5))
+        .isPositive()
+        .isLessThan(tree.namespace.replyCache().lastHeard(6));
     assertThat(tree.namespace.answered(5, 1)).isNotNull();
     tree.run(Operation.newBuilder().setEndSessions(EndSessions.newBuilder().addClients(5)));
     assertThat(tree.namespace.clients()).containsExactly(6L);
     assertThat(tree.namespace.answered(5, 1)).isNull();
-    assertThat(tree.namespace.lastHeard(5)).isZero();
+    assertThat(tree.namespace.replyCache().lastHeard(5)).isZero();
   }
 
   @Test
