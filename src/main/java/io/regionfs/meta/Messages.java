@@ -377,11 +377,6 @@ public final class Messages {
         message.getDrained());
   }
 
-  /** As {@code IP:PORT}. */
-  public static String text(InetSocketAddress address) {
-    return SocketName.of(address);
-  }
-
   /** From {@code IP:PORT}; EPROTO if the text is not an address. */
   public static InetSocketAddress address(String text) {
     int colon = text.lastIndexOf(':');

@@ -1,11 +1,11 @@
 package io.regionfs.simulation;
 
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
-import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.metaserver.MetadataService;
 import io.regionfs.metaserver.log.ReplicatedLog;
 import io.regionfs.model.Errno;
+import io.regionfs.model.SocketName;
 import io.regionfs.proto.Reply;
 import java.time.Duration;
 
@@ -26,7 +26,7 @@ public final class ReplicaHost extends Host {
 
   @Override
   void boot(SimulatedProcess started) {
-    Consensus.Member log = consensus.join(started, Messages.text(address));
+    Consensus.Member log = consensus.join(started, SocketName.of(address));
     MetadataService service =
         new MetadataService(
             started,

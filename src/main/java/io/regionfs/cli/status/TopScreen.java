@@ -3,6 +3,7 @@ package io.regionfs.cli.status;
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.output.Screen;
+import io.regionfs.posix.TerminalText;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -221,9 +222,9 @@ final class TopScreen implements AutoCloseable {
   private void draw() {
     List<AttributedString> lines = new ArrayList<>();
     if (input != null) {
-      add(lines, "Seconds between refreshes: " + TopTable.printable(input), AttributedStyle.BOLD);
+      add(lines, "Seconds between refreshes: " + TerminalText.escape(input), AttributedStyle.BOLD);
     } else if (!failure.isEmpty()) {
-      add(lines, TopTable.printable(failure), AttributedStyle.BOLD);
+      add(lines, TerminalText.escape(failure), AttributedStyle.BOLD);
     }
     if (help) {
       HELP.forEach(line -> add(lines, line, AttributedStyle.DEFAULT));

@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.function.IntFunction;
 import java.util.function.ToLongFunction;
-import org.jspecify.annotations.Nullable;
 
 /** Formats the answer to {@code activity} as the lines of {@code regionfs top}. */
 final class TopTable {
@@ -153,12 +152,12 @@ final class TopTable {
   }
 
   static String problem(NodeStatus.Trouble trouble) {
-    String host = printable(trouble.host());
-    return (host.isEmpty() ? "" : host + " ") + printable(trouble.text());
+    String host = TerminalText.escape(trouble.host());
+    return (host.isEmpty() ? "" : host + " ") + TerminalText.escape(trouble.text());
   }
 
   static List<String> remedies(NodeStatus.Trouble trouble) {
-    return trouble.lines().stream().map(line -> printable(line)).toList();
+    return trouble.lines().stream().map(TerminalText::escape).toList();
   }
 
   private void hosts(List<Host> hosts, int skip) {
@@ -244,11 +243,6 @@ final class TopTable {
 
   private void sentence(String prefix, String text, Style style) {
     screen.wrap(prefix, text).forEach(line -> lines.add(new Line(line, style)));
-  }
-
-  /** Without characters that a terminal would obey, which names may contain. */
-  static String printable(@Nullable Object text) {
-    return TerminalText.escape(text);
   }
 
   private static String count(double value) {

@@ -3,13 +3,13 @@ package io.regionfs.meta.client;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.EvictionCalls;
-import io.regionfs.meta.Messages;
 import io.regionfs.model.Block;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.Release;
+import io.regionfs.model.SocketName;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.JoinReply;
 import io.regionfs.proto.ProcessSite;
@@ -251,8 +251,8 @@ public final class Membership implements AutoCloseable {
             .setName(identity.name)
             .setKey(identity.key)
             .setNode(number)
-            .setRpcAddress(Messages.text(identity.rpc))
-            .setDataAddress(Messages.text(identity.data))
+            .setRpcAddress(SocketName.of(identity.rpc))
+            .setDataAddress(SocketName.of(identity.data))
             .addAllFurtherIps(MultiLinkTransport.encode(identity.further))
             .setReadOnly(identity.readOnly)
             .setProgram(identity.program)

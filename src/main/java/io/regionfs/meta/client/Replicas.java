@@ -1,8 +1,8 @@
 package io.regionfs.meta.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.meta.Messages;
 import io.regionfs.model.FsException;
+import io.regionfs.model.SocketName;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcTransport;
 import java.net.InetSocketAddress;
@@ -47,7 +47,7 @@ public final class Replicas implements AutoCloseable {
 
     @Override
     public String toString() {
-      return address == null ? "a metadata service" : Messages.text(address);
+      return address == null ? "a metadata service" : SocketName.of(address);
     }
   }
 

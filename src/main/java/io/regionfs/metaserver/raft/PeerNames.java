@@ -60,14 +60,10 @@ final class PeerNames {
   /** The address where a replica answers calls, as a {@link SocketName}. */
   static String address(PeerId peer, RaftOptions options) {
     if (peer.getEndpoint().equals(NOWHERE.getEndpoint())) {
-      return text(ownAddress(options));
+      return SocketName.of(ownAddress(options));
     }
     String prefix = peer.getIp().matches(SocketName.HOST_NAME) ? SocketName.BY_NAME : "";
     return prefix + peer.getIp() + ":" + (peer.getPort() - RaftOptions.ENGINE_PORT_OFFSET);
-  }
-
-  private static String text(InetSocketAddress address) {
-    return SocketName.of(address);
   }
 
   static ReplicaAddress message(PeerId peer, RaftOptions options) {

@@ -1,8 +1,8 @@
 package io.regionfs.meta.client;
 
-import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.SocketName;
 import io.regionfs.proto.AdministrationReply;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.FileType;
@@ -68,7 +68,7 @@ final class FakeReplica implements RpcHandler, AutoCloseable {
 
   void knows(long leaderTerm, FakeReplica who) {
     term = leaderTerm;
-    leader = Messages.text(who.address());
+    leader = SocketName.of(who.address());
   }
 
   @Override

@@ -4,13 +4,13 @@ import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.meta.Messages;
 import io.regionfs.meta.MetadataProtocol;
 import io.regionfs.meta.client.FakeReplica.Mood;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.SocketName;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.local.LocalTransport;
 import io.regionfs.threads.SystemEnvironment;
@@ -120,7 +120,7 @@ class LeaderSearchTest {
                 new MetadataClientOptions(PATIENCE, PATIENCE))) {
       lead(2, 5);
       replicas.get(0).close();
-      current.learn(List.of(Messages.text(replicas.get(2).address())));
+      current.learn(List.of(SocketName.of(replicas.get(2).address())));
       idle.attributes(InodeId.ROOT);
       assertThat(replicas.get(2).requests).isNotEmpty();
     }
