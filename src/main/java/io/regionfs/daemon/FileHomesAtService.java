@@ -71,11 +71,6 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
   }
 
   @Override
-  public ClusterNode node(NodeId node) {
-    return metadata.node(node);
-  }
-
-  @Override
   public List<ClusterNode> recentNodes() {
     return metadata.recentNodes();
   }

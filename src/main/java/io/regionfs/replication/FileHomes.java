@@ -35,8 +35,6 @@ public interface FileHomes {
   /** As {@link #isAlive}, but waits for the service's answer. */
   boolean isAliveNow(NodeId node);
 
-  ClusterNode node(NodeId node);
-
   /** The living nodes, as they were at most a second ago. */
   List<ClusterNode> recentNodes();
 
