@@ -12,13 +12,14 @@ import socket
 import stat
 import sys
 import time
+from collections.abc import Callable, Iterator
 
 GUEST = 1234
-HERE = os.path.dirname(os.path.abspath(__file__))  # the test's own files have the marks
+HERE = os.path.dirname(os.path.abspath(__file__))  # the test's own files have the marks; a host sees it by two paths
 MARKS = re.compile(rb"patient-4711|diagnosis-0815")
 
 
-def read(path):
+def read(path: str) -> bytes | None:
     try:
         with open(path, "rb") as file:
             return file.read()
@@ -26,19 +27,26 @@ def read(path):
         return None
 
 
-def connects(path):
+def connects(path: str) -> bool:
     with socket.socket(socket.AF_UNIX) as client:
         return client.connect_ex(path) == 0
 
 
-def examine(path):
+def is_of_test(path: str) -> bool:
+    try:
+        return os.path.samefile(os.path.dirname(path), HERE)
+    except OSError:
+        return False
+
+
+def examine(path: str) -> Iterator[str]:
     if MARKS.search(os.fsencode(os.path.basename(path))):
         yield "a marked name"
     try:
         found = os.lstat(path)
     except OSError:
         return
-    content = read(path) if stat.S_ISREG(found.st_mode) and os.path.dirname(path) != HERE else None
+    content = read(path) if stat.S_ISREG(found.st_mode) and not is_of_test(path) else None
     if content and MARKS.search(content):
         yield "marked bytes"
     if found.st_uid != GUEST or stat.S_ISLNK(found.st_mode):
@@ -51,18 +59,18 @@ def examine(path):
         yield "can be read"
 
 
-def files(*tops):
+def files(*tops: str) -> None:
     for top in tops:
         for directory, subdirectories, others in os.walk(top):
             for name in subdirectories + others:
                 for leak in examine(os.path.join(directory, name)):
                     print(f"leak: {os.path.join(directory, name)}: {leak}")
-    for line in read("/proc/net/unix").decode().splitlines():
+    for line in (read("/proc/net/unix") or b"").decode().splitlines():
         if " @" in line and connects("\0" + line.split(" @")[1]):
             print("leak: an abstract socket:", line)
 
 
-def ports(host, *numbers):
+def ports(host: str, *numbers: str) -> None:
     for port in numbers:
         for page in "/", "/now.json", "/history.json", "/metrics":
             client = http.client.HTTPConnection(host, int(port), timeout=1)
@@ -76,8 +84,8 @@ def ports(host, *numbers):
                 client.close()
 
 
-def processes():
-    seen = set()
+def processes() -> None:
+    seen: set[bytes] = set()
     while True:
         for path in glob.glob("/proc/[0-9]*/cmdline"):
             line = read(path) or b""
@@ -87,4 +95,5 @@ def processes():
         time.sleep(0.05)
 
 
-{"files": files, "ports": ports, "processes": processes}[sys.argv[1]](*sys.argv[2:])
+SEARCHES: dict[str, Callable[..., None]] = {"files": files, "ports": ports, "processes": processes}
+SEARCHES[sys.argv[1]](*sys.argv[2:])

@@ -44,8 +44,11 @@ check_copies() {
     sed 's/.*/leak: &: a copy with a wider mode than its source/'
 }
 
+# The tests' options for Java would take the report of a crash elsewhere.
+as_installed() { REGIONFS_LOG=debug REGIONFS_JAVA_OPTS=-XX:-CreateCoredumpOnCrash "$@"; }
+
 start_mount() {
-  REGIONFS_LOG=debug REGIONFS_JAVA_OPTS=-XX:-CreateCoredumpOnCrash regionfs mount $mnt --listen gpu01 --memory 64M --state-dir state/node \
+  as_installed regionfs mount $mnt --listen gpu01 --memory 64M --state-dir state/node \
     --disk-cache disk --keep-on-disk kept --http 0.0.0.0:8080 --metrics-listen 0.0.0.0:8081
   mkdir $mnt/given && fill $mnt/data && keep_busy
   regionfs cache add out/origin $mnt/cache
@@ -84,7 +87,7 @@ change() {
   regionfs cache refresh $mnt/cache
   regionfs cache login $mnt/cache || : # it is no bucket
   regionfs bench $mnt --seconds 1 --size 1M --threads 1
-  regionfs restart $mnt
+  as_installed regionfs restart $mnt
 }
 
 # The JVM leaves a report, and the node gets a successor.
