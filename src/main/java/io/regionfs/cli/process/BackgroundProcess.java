@@ -4,7 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.Launch;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.PrivateFiles;
+import io.regionfs.posix.processes.PrivateFiles;
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;

@@ -7,7 +7,7 @@ import io.regionfs.cli.output.FailureText;
 import io.regionfs.daemon.ServingProcess;
 import io.regionfs.daemon.state.LongWork;
 import io.regionfs.model.FsException;
-import io.regionfs.posix.PrivateFiles;
+import io.regionfs.posix.processes.PrivateFiles;
 import io.regionfs.posix.processes.ServiceNotification;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;

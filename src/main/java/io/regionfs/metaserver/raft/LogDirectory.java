@@ -1,7 +1,7 @@
 package io.regionfs.metaserver.raft;
 
 import io.regionfs.posix.DurableFiles;
-import io.regionfs.posix.PrivateFiles;
+import io.regionfs.posix.processes.PrivateFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
-package io.regionfs.posix;
+package io.regionfs.posix.processes;
 
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
