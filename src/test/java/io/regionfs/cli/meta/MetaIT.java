@@ -86,6 +86,7 @@ class MetaIT {
     List<Object> words = new ArrayList<>(List.of("meta", command));
     words.addAll(List.of(more));
     words.addAll(List.of("--meta", address(1) + "," + address(2), FabricUnderTest.option()));
+    words.addAll(List.of("--secret-file", Shell.defaultSecret()));
     return shell.regionfsInThisJvm(words.toArray());
   }
 

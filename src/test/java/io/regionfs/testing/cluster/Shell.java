@@ -60,6 +60,11 @@ public final class Shell {
     return Files.createDirectories(TOP.resolve("target/test-config"));
   }
 
+  /** For a command in this JVM, which has not the environment of the others. */
+  public static Path defaultSecret() throws IOException {
+    return config().resolve("secret");
+  }
+
   public Shell(Map<String, String> environment) {
     this.environment = Map.copyOf(environment);
   }
