@@ -11,6 +11,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.restart.LockRecords;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -198,6 +199,16 @@ public interface OpenFile extends AutoCloseable {
 
   /** fsync(2): when this returns, the written bytes and the size are at the home. */
   void fsync(boolean dataOnly);
+
+  /**
+   * The same for a caller who may have no right to change the file. It is told of lost stores, but
+   * their mark stays.
+   *
+   * @param mayChange is asked only if the file is marked, and is not open for writing
+   */
+  default void fsync(boolean dataOnly, BooleanSupplier mayChange) {
+    fsync(dataOnly);
+  }
 
   void allocate(FallocateMode mode, long offset, long length);
 

@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -367,7 +368,12 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void fsync(boolean dataOnly) {
-    reportLostStores();
+    fsync(dataOnly, () -> true);
+  }
+
+  @Override
+  public void fsync(boolean dataOnly, BooleanSupplier mayChange) {
+    reportLostStores(mayChange);
     locks.requireKept();
     Region region = regionIfWritten();
     if (region == null) {
@@ -381,7 +387,7 @@ final class RegionFile implements OpenFile {
   }
 
   /** Throws once for each failed write-back here, and for a mark that this open finds. */
-  private void reportLostStores() {
+  private void reportLostStores(BooleanSupplier mayChange) {
     FsException last = hold.inode().pages().lastFailure();
     FsException untold = flags.write() && !Objects.equals(last, syncedFailure) ? last : null;
     if (untold == null && !(flags.write() && wasSynced)) {
@@ -393,7 +399,9 @@ final class RegionFile implements OpenFile {
       knownFailure = last; // stores without room have left the mapping, which fails a close too
     }
     if (untold != null) {
-      hold.lostStores().clear(hold.inode().id());
+      if (flags.write() || mayChange.getAsBoolean()) {
+        hold.lostStores().clear(hold.inode().id());
+      }
       Region attached = hold.inode().isAttached() ? regionIfWritten() : null;
       if (attached != null) {
         attached.seekRoomAgain(); // the program may make room, and store again

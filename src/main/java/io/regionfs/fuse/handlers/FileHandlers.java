@@ -34,9 +34,12 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.ProtectedInode;
 import io.regionfs.posix.Capabilities;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.mounts.ReadOnlyBinds;
+import io.regionfs.posix.processes.Inspections;
 import io.regionfs.restart.HandleRecords;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.threads.DaemonThreads;
@@ -547,9 +550,18 @@ final class FileHandlers implements AutoCloseable {
     if (opened.cache != null) {
       opened.cache.onSynced();
     }
-    opened.file.fsync(dataOnly);
+    opened.file.fsync(dataOnly, () -> mayChange(in.caller(), opened.inode));
     fileSystem.sync();
     out.send();
+  }
+
+  /** Whether the caller could also open the file for writing, if need be after a chmod. */
+  private boolean mayChange(Caller caller, InodeId inode) {
+    Attributes file = fileSystem.attributes(inode);
+    int thread = caller.pid();
+    return (file.uid() == caller.uid() || fileSystem.permits(file, caller, ProtectedInode.WRITE))
+        && Inspections.PATIENT.of(
+            thread, () -> ReadOnlyBinds.areNotUsedFor(thread, inode.value()), false);
   }
 
   void release(Request in, Reply out) {

@@ -9,6 +9,7 @@ import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -121,6 +122,24 @@ class LostStoresIT extends SharedCluster {
     cluster.shell.run("env", "-C", directory, "sh", "-c", cure).succeeded();
     save(directory).succeeded();
     Polling.await("no file is marked", () -> !trouble().contains("stores"));
+  }
+
+  @Test
+  void aReaderIsToldButLeavesTheMark() throws Exception {
+    Path directory = directoryWithQuota("readers");
+    cluster.shell.run(storing(directory.resolve("f"), TOO_MANY_PAGES, "exit")).succeeded();
+    String container = "mount --bind . \"$0\"; mount -o remount,bind,ro \"$0\"; ";
+    Object[] inContainer = {"env", "-C", directory, "unshare", "-m", "sh", "-ec"};
+    for (String reader :
+        List.of("sync \"$0\"/f", "setpriv --reuid 4711 --regid 4711 --clear-groups sync f")) {
+      Object[] script = {container + reader, outside};
+      assertThat(cluster.shell.run(Shell.words(script, inContainer)).err())
+          .contains("quota exceeded");
+      assertThat(save(directory).err()).as(reader).contains("f: it is missing");
+    }
+    Object[] throughWritableMount = {container + "! sync f && sync f", outside};
+    cluster.shell.run(Shell.words(throughWritableMount, inContainer)).succeeded();
+    save(directory).succeeded();
   }
 
   @Test
