@@ -48,7 +48,7 @@ check_copies() {
 as_installed() { REGIONFS_LOG=debug REGIONFS_JAVA_OPTS=-XX:-CreateCoredumpOnCrash "$@"; }
 
 start_mount() {
-  as_installed regionfs mount $mnt --listen gpu01 --memory 64M --state-dir state/node \
+  as_installed regionfs mount $mnt -o restart --listen gpu01 --memory 64M --state-dir state/node \
     --disk-cache disk --keep-on-disk kept --http 0.0.0.0:8080 --metrics-listen 0.0.0.0:8081
   mkdir $mnt/given && fill $mnt/data && keep_busy
   regionfs cache add out/origin $mnt/cache
