@@ -29,7 +29,7 @@ prepare() {
   mkdir -p out/{results,job,persisted} state/{node,meta,meta2,up} disk kept runtime
   fill out/origin
   for target in out/{results,job}; do
-    mkdir -m 700 $target/earlier && : >$target/earlier/$name
+    mkdir -m 700 "$target/earlier" && : >"$target/earlier/$name"
   done
 }
 
