@@ -116,17 +116,18 @@ final class Fetch {
   }
 
   /**
-   * Fetches a small file into a loose piece, and stores that. Returns false if another thread has
+   * Stores the copy's only piece from a reader's memory. Returns false if another thread has
    * claimed the piece.
    *
-   * @param aside whether another thread may store it, which takes as long as the call did
+   * @param read brings the bytes into that memory, unless they are there
+   * @param aside whether another thread may store them, which takes as long as the call did
    */
-  boolean fetchThrough(LoosePiece piece, boolean aside) {
+  boolean fetchThrough(LoosePiece piece, Consumer<Upstream> read, boolean aside) {
     if (claimNeeded(0) == 0) {
       return false;
     }
     try {
-      upstream.read(new Range(0, piece.capacity()), piece);
+      read.accept(upstream);
     } catch (RuntimeException | Error e) {
       finish(0, e);
       throw e;
@@ -138,13 +139,6 @@ final class Fetch {
       storeClaimed(shared);
     }
     return true;
-  }
-
-  /** Stores a small file that a reader has fetched, unless another thread is at that. */
-  void store(LoosePiece piece) {
-    if (claimNeeded(0) > 0) {
-      storeClaimed(piece.share());
-    }
   }
 
   private void storeClaimed(LoosePiece piece) {
@@ -170,7 +164,7 @@ final class Fetch {
   }
 
   /** Has the admitted pieces fetched in the background. */
-  synchronized void startStreams() {
+  private synchronized void startStreams() {
     for (; streams < queue.streams() && !over && copy.nextUnclaimed(0) >= 0; streams++) {
       queue.submit(this::stream);
     }

@@ -4,8 +4,7 @@ import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.threads.Environment;
 
 /** What the fetches of all files share. None of these parts knows a fetch or an open file. */
-record FetchContext(
-    CacheHost host, FetchPool pool, FetchQueues queues, Peers peers, OriginFiles origins) {
+record FetchContext(CacheHost host, FetchPool pool, Peers peers, OriginFiles origins) {
   Environment environment() {
     return host.environment();
   }

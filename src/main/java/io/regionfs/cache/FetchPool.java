@@ -3,6 +3,7 @@ package io.regionfs.cache;
 import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.data.IdleBuffers;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -10,20 +11,31 @@ import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
-/** The threads and buffers of the fetches that somebody waits for. Safe for use by many threads. */
+/**
+ * The threads and buffers of all fetches. Those in the background have a {@link FetchQueue} for
+ * each cache, and one for all other files. Safe for use by many threads.
+ */
 final class FetchPool implements AutoCloseable {
   static final Duration CLOSING = Duration.ofSeconds(10);
+
+  private static final int LEAST_THREADS = 8;
+
+  /** Stands for the files that are in no cache. */
+  private static final InodeId HOMES = InodeId.ROOT;
 
   /** Further tasks of {@link #runAside} run in the threads that bring them. */
   private static final int MOST_ASIDE = 2;
 
+  private final CacheHost host;
   private final Environment environment;
   private final IdleBuffers buffers;
   private final AtomicInteger aside = new AtomicInteger();
@@ -34,14 +46,31 @@ final class FetchPool implements AutoCloseable {
    */
   private final Workers demanded;
 
+  /** By the top directories of caches, and {@link #HOMES}. */
+  private final Map<InodeId, FetchQueue> queues = new ConcurrentHashMap<>();
+
   private volatile Runnable onBufferIdle = () -> {};
 
   @SuppressWarnings("MustBeClosedChecker") // the pool closes its buffers
-  FetchPool(CacheHost host, int mostIdleBuffers) {
+  FetchPool(CacheHost host) {
+    this.host = host;
     this.environment = host.environment();
+    int threads = Math.max(LEAST_THREADS, environment.processors());
     this.demanded = new Workers(environment, "cache-fetch", Integer.MAX_VALUE);
     this.buffers =
-        new IdleBuffers(() -> host.regions().newBuffer(CachedCopy.PIECE_BYTES), mostIdleBuffers);
+        new IdleBuffers(() -> host.regions().newBuffer(CachedCopy.PIECE_BYTES), 3 * threads);
+    queues.put(HOMES, FetchQueue.ofHomes(environment, threads));
+  }
+
+  /** May wait for the metadata service. */
+  FetchQueue queueOf(Attributes file) {
+    InodeId top = file.hasOrigin() ? host.cacheOf(file.inode()) : HOMES;
+    FetchQueue known = queues.get(top);
+    if (known != null) {
+      return known;
+    }
+    boolean bucket = host.origins().isBucket(top);
+    return queues.computeIfAbsent(top, key -> FetchQueue.ofCache(environment, bucket));
   }
 
   /** Sets who sees to a later {@link #freeBuffers}. */
@@ -119,7 +148,9 @@ final class FetchPool implements AutoCloseable {
 
   @Override
   public void close() {
+    queues.values().forEach(queue -> queue.threads().close()); // all end at the same time
     demanded.closeAndAwait(CLOSING);
     buffers.close();
+    queues.values().forEach(queue -> queue.threads().closeAndAwait(CLOSING));
   }
 }

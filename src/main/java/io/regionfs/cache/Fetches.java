@@ -3,6 +3,7 @@ package io.regionfs.cache;
 import io.regionfs.cache.copies.CachedCopy;
 import io.regionfs.cache.copies.PieceClaim;
 import io.regionfs.model.Attributes;
+import io.regionfs.model.FsException;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashSet;
@@ -76,16 +77,40 @@ final class Fetches {
     if (known != null) {
       return known;
     }
-    FetchQueue queue = context.queues().of(copy.file());
+    FetchQueue queue = context.pool().queueOf(copy.file());
     return running.computeIfAbsent(
         copy.number(), number -> new Fetch(context, copy, queue, () -> running.remove(number)));
   }
 
   /**
-   * Gets a piece into this host's memory for another host, whatever the file's size. One thread of
-   * the pool admits the piece, and reads it from the {@link Upstream}. Does not wait.
+   * Returns when the file's copy, if there is one, does not await the piece.
    *
-   * @param admit returns the copy that is to have the piece; null: the other host does not wait
+   * @param here whether the calling thread fetches the piece, which saves two changes of threads.
+   *     It then waits for the piece's whole batch, and an interrupt ends the fetch.
+   */
+  void await(Attributes file, int piece, boolean here) {
+    CachedCopy copy = host.cached().find(file.inode());
+    if (copy == null || !copy.awaitsAny()) {
+      return;
+    }
+    try {
+      if (here) {
+        fetchOf(copy).fetchNow(piece);
+      } else {
+        context.pool().await(file.inode(), fetchOf(copy).need(piece));
+      }
+    } catch (FsException e) {
+      if (!Fetch.mayBePartlyLost(file, e)) {
+        throw e;
+      }
+    }
+  }
+
+  /**
+   * Gets a piece into this host's memory for a caller that cannot wait long, such as another host.
+   * One thread of the pool admits the piece, and reads it from the {@link Upstream}. Does not wait.
+   *
+   * @param admit returns the copy that is to have the piece; null: there is nothing to wait for
    * @return completes with false if the piece is still under way after the wait
    */
   CompletableFuture<Boolean> load(Supplier<@Nullable CachedCopy> admit, int piece, Duration wait) {

@@ -33,15 +33,15 @@ final class Keepers {
   private static final int REMEMBERED = 4096;
 
   private final CacheHost host;
-  private final FetchQueues queues;
+  private final FetchPool pool;
   private final AtomicReferenceArray<@Nullable Hashed> recent =
       new AtomicReferenceArray<>(REMEMBERED);
 
   private record Hashed(InodeId file, long pathHash) {}
 
-  Keepers(CacheHost host, FetchQueues queues) {
+  Keepers(CacheHost host, FetchPool pool) {
     this.host = host;
-    this.queues = queues;
+    this.pool = pool;
   }
 
   /** 0 unless the file's cache was added with a disk. May wait for the metadata service. */
@@ -105,7 +105,7 @@ final class Keepers {
 
   private long spanOf(Attributes file, int piece) {
     return piece > 0 && isSpread(file)
-        ? queues.of(file).batchStart(piece) * SPANS / CachedCopy.piecesOf(file)
+        ? pool.queueOf(file).batchStart(piece) * SPANS / CachedCopy.piecesOf(file)
         : 0;
   }
 

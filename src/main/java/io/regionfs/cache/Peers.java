@@ -49,12 +49,12 @@ final class Peers {
   private final Census census;
   private final Map<NodeId, Long> silentSince = new ConcurrentHashMap<>();
 
-  Peers(CacheHost node, FetchPool pool, FetchQueues queues) {
+  Peers(CacheHost node, FetchPool pool) {
     this.pool = pool;
     this.census =
         new Census(
             node, pool.demanded(), host -> ask(host, CacheCall.newBuilder().setCensus(true)));
-    this.keepers = new Keepers(node, queues);
+    this.keepers = new Keepers(node, pool);
     this.environment = node.environment();
     this.tracker = new Tracker(environment);
     this.waits =

@@ -99,8 +99,9 @@ final class PieceAdmission {
     return context.environment().nanos();
   }
 
-  private boolean hasBatches(Attributes file) {
-    return file.size() > PIECE_BYTES && context.queues().of(file).batchPieces() > 1;
+  /** Whether one request to the source brings several pieces of the file. */
+  boolean hasBatches(Attributes file) {
+    return file.size() > PIECE_BYTES && context.pool().queueOf(file).batchPieces() > 1;
   }
 
   private void admitIfSmall(Attributes file) {
@@ -146,7 +147,7 @@ final class PieceAdmission {
   private void expectReader(Attributes file, long offset, long run) {
     CachedCopy copy = run < PIECE_BYTES / 4 ? null : cached.find(file.inode());
     if (copy != null) {
-      FetchQueue queue = context.queues().of(file);
+      FetchQueue queue = context.pool().queueOf(file);
       long last = Math.min(file.size() - 1, offset + PIECE_BYTES + queue.mostBytesAhead());
       cached.expect(copy, CachedCopy.pieceAt(offset), CachedCopy.pieceAt(last) + 1);
     }
@@ -169,7 +170,7 @@ final class PieceAdmission {
     boolean allOfPiece = length == CachedCopy.lengthOf(file, piece);
     long until = Math.max(offset + 1, Math.min(range.until(), file.size()));
     int end =
-        Math.min(CachedCopy.pieceAt(until - 1) + 1, context.queues().of(file).batchEnd(piece));
+        Math.min(CachedCopy.pieceAt(until - 1) + 1, context.pool().queueOf(file).batchEnd(piece));
     if (!context.peers().keeps(file, piece)) {
       if (allOfPiece) {
         relay(file, piece, end);
@@ -253,7 +254,7 @@ final class PieceAdmission {
     if (next == pieces || 2 * run < PIECE_BYTES) {
       return;
     }
-    FetchQueue queue = context.queues().of(file);
+    FetchQueue queue = context.pool().queueOf(file);
     long seen = inBatch ? offset - CachedCopy.startOf(queue.batchStart(next - 1)) : offset;
     long window = window(run, hasBatches(file) && isFromStart(seen, run));
     int last = inBatch ? Math.min(pieces, queue.batchEnd(next - 1)) : pieces;

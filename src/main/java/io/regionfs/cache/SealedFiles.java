@@ -15,24 +15,21 @@ import io.regionfs.proto.OriginRead;
  * {@link SealedRegion}, and {@link CacheCalls} answers other hosts. Safe for use by many threads.
  */
 public final class SealedFiles implements SealedCache, AutoCloseable {
-  private static final int LEAST_THREADS = 8;
-
   private final FetchContext context;
   private final Fetches fetches;
   private final PieceAdmission admission;
-  private final HeldPieces held = new HeldPieces();
+  private final LoosePieces loose;
   private final Prefetches prefetches;
   private final CopyAudit audit;
   private final CacheCalls calls;
 
   public SealedFiles(CacheHost host) {
-    int threads = Math.max(LEAST_THREADS, host.environment().processors());
-    FetchQueues queues = new FetchQueues(host, threads);
-    FetchPool pool = new FetchPool(host, 3 * threads);
-    Peers peers = new Peers(host, pool, queues);
-    this.context = new FetchContext(host, pool, queues, peers, new OriginFiles(host, pool));
+    FetchPool pool = new FetchPool(host);
+    Peers peers = new Peers(host, pool);
+    this.context = new FetchContext(host, pool, peers, new OriginFiles(host, pool));
     this.fetches = new Fetches(context);
     this.admission = new PieceAdmission(context, fetches);
+    this.loose = new LoosePieces(context, fetches);
     this.prefetches = new Prefetches(context, fetches);
     this.audit = new CopyAudit(context, fetches, prefetches);
     this.calls = new CacheCalls(context, fetches, admission, audit, prefetches);
@@ -57,7 +54,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   public Region open(Attributes file) {
     return context.host().needsNoCopy(file)
         ? context.host().regions().open(file.inode(), file.layout(), false)
-        : new SealedRegion(context, new OwnCopy(context, fetches, held, file), admission, file);
+        : new SealedRegion(context, fetches, admission, loose, file);
   }
 
   /** Reads at most a piece of a cache's file for a program without a mount, or from the disk. */
@@ -87,9 +84,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   public void close() {
     audit.close();
     prefetches.close();
-    context.queues().stop();
     context.pool().close();
-    context.queues().awaitStopped();
     fetches.abandon();
   }
 }

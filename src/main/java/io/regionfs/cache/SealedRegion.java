@@ -30,9 +30,10 @@ import org.jspecify.annotations.Nullable;
 final class SealedRegion extends ReadOnlyRegion {
   private final FetchContext context;
   private final CachedCopies cached;
+  private final Fetches fetches;
   private final PieceAdmission admission;
   private final Attributes file;
-  private final OwnCopy own;
+  private final LoosePieces.@Nullable OfFile loose;
   private final Upstream upstream;
 
   /** Replaces {@link #upstream} once the origin has another version. Nothing is admitted then. */
@@ -51,13 +52,19 @@ final class SealedRegion extends ReadOnlyRegion {
   private volatile boolean paged;
   private volatile boolean closed;
 
-  SealedRegion(FetchContext context, OwnCopy own, PieceAdmission admission, Attributes file) {
+  SealedRegion(
+      FetchContext context,
+      Fetches fetches,
+      PieceAdmission admission,
+      LoosePieces loosePieces,
+      Attributes file) {
     super(file);
     this.context = context;
     this.cached = context.cached();
+    this.fetches = fetches;
     this.admission = admission;
     this.file = file;
-    this.own = own;
+    this.loose = loosePieces.open(file);
     this.upstream = new Upstream(context, file, 0, 0);
     this.holes = context.origins().holesOf(file);
     CachedCopy copy = cached.find(file.inode());
@@ -131,9 +138,8 @@ final class SealedRegion extends ReadOnlyRegion {
   private void readPieces(
       Range range, Upstream from, TransferBuffer staging, ReadSink sink, boolean lends) {
     boolean admits = from.equals(upstream);
-    if (file.isSmall()
-        && own.lendLoose(
-            range, admits && admission.isLoose(file, range) ? from : null, sink, lends)) {
+    if (loose != null
+        && loose.lend(range, admits && admission.isLoose(file, range) ? from : null, sink, lends)) {
       return;
     }
     long offset = range.offset();
@@ -151,11 +157,11 @@ final class SealedRegion extends ReadOnlyRegion {
       Range part = new Range(start, (int) (end - start));
       boolean direct = lends && part.length() == range.length();
       if (admits) {
-        own.await(start);
+        await(CachedCopy.pieceAt(start), lends);
       }
       if (holes.cover(start, part.length())) {
         Memory.fill(staging.address(), part.length(), (byte) 0);
-      } else if (!own.lend(part, staging, direct ? sink : ReadSink.into(staging, part.length()))) {
+      } else if (!lendCopy(part, staging, direct ? sink : ReadSink.into(staging, part.length()))) {
         from.read(part, new PieceTarget.Buffer(staging));
       } else if (direct) {
         return;
@@ -168,6 +174,24 @@ final class SealedRegion extends ReadOnlyRegion {
       peekMissed.set(true);
     }
     sink.accept(staging.address(), range.length());
+  }
+
+  /**
+   * Waits for a piece if it is admitted. A request for pages may be read-ahead, which the mount
+   * interrupts at a slow origin. Another thread loads its piece, so that the origin sends it once.
+   */
+  private void await(int piece, boolean pages) {
+    fetches.await(file, piece, !(pages && file.hasOrigin()) && !admission.hasBatches(file));
+  }
+
+  /** As {@link CachedCopy#lend}, for a piece that is present now. */
+  private boolean lendCopy(Range range, TransferBuffer staging, ReadSink sink) {
+    CachedCopy copy = cached.find(file.inode());
+    if (copy == null || !copy.lend(range.offset(), range.length(), staging, sink)) {
+      return false;
+    }
+    cached.onRead(copy, CachedCopy.pieceAt(range.offset()), range.length());
+    return true;
   }
 
   /** Unless some host has all of this version, the open has to notice a change at the origin. */
@@ -200,8 +224,9 @@ final class SealedRegion extends ReadOnlyRegion {
       if (!keeper.equals(context.peers().keeperOf(file, 0))) {
         checkPaged(start); // the call to that keeper has shown that it has left
       }
-    } else if (!admission.isLoose(file, nothing)
-        || !own.lendLoose(nothing, upstream, (address, length) -> {}, false)) {
+    } else if (loose == null
+        || !admission.isLoose(file, nothing)
+        || !loose.lend(nothing, upstream, (address, length) -> {}, false)) {
       admission.onOpen(file);
       checkPieces(start);
     }
@@ -210,25 +235,22 @@ final class SealedRegion extends ReadOnlyRegion {
   /** The kernel has the pages, so the open outlasts an origin that fails or hangs. */
   private void checkPaged(long start) {
     OriginFiles origins = context.origins();
+    CachedCopy copy = admission.onPagedOpen(file);
     CompletableFuture<Boolean> loaded =
-        own.needFirst(admission.onPagedOpen(file)).handle((done, failure) -> failure == null);
+        copy == null ? null : fetches.load(() -> copy, 0, RangeWaits.LONGEST_WAIT);
     if (!origins.isOnDisk(file.inode())
         && !context.peers().haveSmall(file, origins.isPrompt(file))) {
       origins.checkVersionIfReachable(file, start);
     }
-    if (!loaded.isDone() && origins.isPrompt(file)) {
-      context
-          .pool()
-          .await(
-              file.inode(),
-              context.environment().completeAfter(loaded, RangeWaits.LONGEST_WAIT, false));
+    if (loaded != null && origins.isPrompt(file)) {
+      context.pool().await(file.inode(), loaded.exceptionally(failure -> false));
     }
   }
 
   private void checkPieces(long start) {
     CachedCopy copy = cached.find(file.inode());
     boolean loadsNow = copy != null && copy.awaits(0) && context.origins().disk() == null;
-    own.await(0);
+    await(0, false);
     if ((copy != null && copy.isWhole())
         || (file.size() <= CachedCopy.PIECE_BYTES && context.origins().isOnDisk(file.inode()))) {
       return;
@@ -273,7 +295,9 @@ final class SealedRegion extends ReadOnlyRegion {
   @Override
   public void close() {
     closed = true;
-    own.close();
+    if (loose != null) {
+      loose.close();
+    }
     if (paged) {
       cached.onClosed(file);
     }

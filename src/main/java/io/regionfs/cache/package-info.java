@@ -6,7 +6,7 @@
  *   <li>{@link SealedRegion} splits it into pieces. A piece that is a hole at the origin is zeros.
  *   <li>{@link PieceAdmission} decides from earlier reads which pieces ask for memory: the read's
  *       own, and a window behind a sequential run. {@code copies.CachedCopies} grants or refuses.
- *   <li>{@link OwnCopy} waits for an admitted piece. The copy's {@link Fetch} lets one thread claim
+ *   <li>{@link Fetches} waits for an admitted piece. The copy's {@link Fetch} lets one thread claim
  *       it, and fetches the window in the background, as far as its {@link FetchQueue} allows.
  *   <li>That thread asks the {@link Upstream}. So does the reader itself, for just its own bytes,
  *       if the piece has got no memory.
@@ -17,7 +17,8 @@
  *       goes through steps 2 to 5 for the caller. The tracker of a cache's file is its keeper
  *       ({@link KeeperCalls}). So the origin is read once.
  *   <li>The source writes into a {@link PieceTarget}: the piece in the copy, the reader's buffer,
- *       or the {@link LoosePiece} of a small file, which {@link HeldPieces} keeps while it is read.
+ *       or the {@link LoosePiece} of a small file, which {@link LoosePieces} holds while it is
+ *       read.
  * </ol>
  *
  * <p>The open of a cache's file notices a change at the origin ({@link OriginFiles}), and fetches a
