@@ -43,10 +43,6 @@ public record ArchivedFile(
     return type == FileStat.DIRECTORY;
   }
 
-  public boolean hasAcl() {
-    return xattrs.containsKey(ArchivedXattrs.ACCESS_ACL);
-  }
-
   /** The same file under another name, which is in the archive already. */
   public ArchivedFile linkedTo(String earlier) {
     return new ArchivedFile(
@@ -57,22 +53,6 @@ public record ArchivedFile(
   public ArchivedFile withContents(long length, List<Segment> data, Instant time) {
     return new ArchivedFile(
         name, type, mode, uid, gid, major, minor, link, sameAs, length, data, accessed, time,
-        xattrs, stripes);
-  }
-
-  /**
-   * This directory with the mode of one that exists. That mode is closed only to a class of users
-   * whom this one shuts out, because they would otherwise reach its files.
-   */
-  ArchivedFile inPlaceOf(FileStat existing) {
-    int kept = existing.mode() & ~FileStat.TYPE;
-    for (int users : List.of(0070, 0007)) {
-      if ((mode & users) == 0) {
-        kept &= ~users;
-      }
-    }
-    return new ArchivedFile(
-        name, type, kept, uid, gid, major, minor, link, sameAs, size, segments, accessed, modified,
         xattrs, stripes);
   }
 

@@ -10,8 +10,6 @@ import java.util.TreeMap;
 final class ArchivedXattrs {
   static final String ACCESS_ACL = "SCHILY.acl.access";
   static final String DEFAULT_ACL = "SCHILY.acl.default";
-  static final String KERNEL_ACCESS_ACL = "system.posix_acl_access";
-  static final String KERNEL_DEFAULT_ACL = "system.posix_acl_default";
 
   private static final String XATTR = "SCHILY.xattr.";
 

@@ -4,6 +4,7 @@ import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.NativeText;
+import io.regionfs.posix.PosixAcl;
 import io.regionfs.posix.SystemCallException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -25,7 +26,7 @@ final class Attributes {
 
   /** Files will be made in a directory that was there before the load. */
   void noteExisting(int parent, String name) throws SystemCallException {
-    inheritsAcl |= FilesAt.xattr(parent, name, ArchivedXattrs.KERNEL_DEFAULT_ACL) != null;
+    inheritsAcl |= FilesAt.xattr(parent, name, PosixAcl.DEFAULT) != null;
   }
 
   /** A step that may fail without the others. */
@@ -61,8 +62,12 @@ final class Attributes {
     return failures;
   }
 
-  /** Returns what failed. */
-  List<String> apply(ArchivedFile file, int parent, String name) {
+  /**
+   * Returns what failed.
+   *
+   * @param reach the users whom the file may admit at most
+   */
+  List<String> apply(ArchivedFile file, Audience reach, int parent, String name) {
     List<String> failures = new ArrayList<>();
     if (givesOwners) {
       attempt("its owner", failures, () -> FilesAt.setOwner(parent, name, file.uid(), file.gid()));
@@ -71,6 +76,30 @@ final class Attributes {
     boolean owned =
         failures.isEmpty() && file.uid() != HeaderValues.NO_ID && file.gid() != HeaderValues.NO_ID;
     int mode = owned ? file.mode() : file.mode() & ~SET_ID;
+    setXattrs(file, parent, name, failures);
+    if (file.type() != FileStat.SYMLINK) {
+      int before = failures.size();
+      int grouped = withinGroup(file, mode, parent, name, failures);
+      acl(file, ArchivedXattrs.ACCESS_ACL, parent, name, failures);
+      int safeMode = failures.size() == before ? grouped : mode & ~Audience.NOT_OWNER;
+      attempt("its mode", failures, () -> setMode(safeMode, reach, parent, name));
+      if (file.isDirectory()) {
+        acl(file, ArchivedXattrs.DEFAULT_ACL, parent, name, failures);
+      }
+    }
+    setTimes(file, parent, name, failures);
+    return failures;
+  }
+
+  /** As {@link #apply}, but leaves the owner, the group, the mode and the ACLs alone. */
+  static List<String> applyExceptRights(ArchivedFile file, int parent, String name) {
+    List<String> failures = new ArrayList<>();
+    setXattrs(file, parent, name, failures);
+    setTimes(file, parent, name, failures);
+    return failures;
+  }
+
+  private static void setXattrs(ArchivedFile file, int parent, String name, List<String> failures) {
     for (Map.Entry<String, byte[]> xattr : file.xattrs().entrySet()) {
       String attribute = xattr.getKey();
       boolean isSet =
@@ -84,21 +113,20 @@ final class Attributes {
             () -> FilesAt.setXattr(parent, name, attribute, xattr.getValue()));
       }
     }
-    if (file.type() != FileStat.SYMLINK) {
-      int before = failures.size();
-      int allowed = withinGroup(file, mode, parent, name, failures);
-      acl(file, ArchivedXattrs.ACCESS_ACL, parent, name, failures);
-      int safeMode = failures.size() == before ? allowed : mode & ~Audience.NOT_OWNER;
-      attempt("its mode", failures, () -> FilesAt.setMode(parent, name, safeMode));
-      if (file.isDirectory()) {
-        acl(file, ArchivedXattrs.DEFAULT_ACL, parent, name, failures);
-      }
-    }
+  }
+
+  private static void setTimes(ArchivedFile file, int parent, String name, List<String> failures) {
     attempt(
         "its time",
         failures,
         () -> FilesAt.setTimes(parent, name, file.accessed(), file.modified()));
-    return failures;
+  }
+
+  private static void setMode(int mode, Audience reach, int parent, String name)
+      throws SystemCallException {
+    boolean isLimited = !reach.equals(Audience.EVERYBODY);
+    FilesAt.setMode(
+        parent, name, isLimited ? mode & reach.limit(Audience.ofCopy(parent, name)) : mode);
   }
 
   private static int withinGroup(
@@ -112,10 +140,7 @@ final class Attributes {
   }
 
   private void acl(ArchivedFile file, String kind, int parent, String name, List<String> failures) {
-    String attribute =
-        kind.equals(ArchivedXattrs.ACCESS_ACL)
-            ? ArchivedXattrs.KERNEL_ACCESS_ACL
-            : ArchivedXattrs.KERNEL_DEFAULT_ACL;
+    String attribute = kind.equals(ArchivedXattrs.ACCESS_ACL) ? PosixAcl.ACCESS : PosixAcl.DEFAULT;
     byte[] text = file.xattrs().get(kind);
     if (text != null) {
       attempt(

@@ -7,6 +7,7 @@ import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.FilesystemStat;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
+import io.regionfs.posix.PosixAcl;
 import io.regionfs.posix.SystemCallException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -120,10 +121,8 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
       byte[] value = FilesAt.xattr(root, name, attribute);
       if (value != null) {
         switch (attribute) {
-          case ArchivedXattrs.KERNEL_ACCESS_ACL ->
-              xattrs.put(ArchivedXattrs.ACCESS_ACL, acl(value));
-          case ArchivedXattrs.KERNEL_DEFAULT_ACL ->
-              xattrs.put(ArchivedXattrs.DEFAULT_ACL, acl(value));
+          case PosixAcl.ACCESS -> xattrs.put(ArchivedXattrs.ACCESS_ACL, acl(value));
+          case PosixAcl.DEFAULT -> xattrs.put(ArchivedXattrs.DEFAULT_ACL, acl(value));
           default -> xattrs.put(attribute, value);
         }
       }

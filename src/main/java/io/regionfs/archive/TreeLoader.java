@@ -14,7 +14,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -40,6 +39,7 @@ public final class TreeLoader implements AutoCloseable {
   private final Attributes attributes = new Attributes();
   private final LoadedPlacement placement;
   private final OriginNames origins;
+  private final ExistingDirectories existing;
 
   /** The last member of each directory, by path. A directory sorts before all that is below it. */
   private final NavigableMap<String, ArchivedFile> directories = new TreeMap<>();
@@ -80,6 +80,7 @@ public final class TreeLoader implements AutoCloseable {
     this.progress = progress;
     this.placement = new LoadedPlacement(root);
     this.origins = new OriginNames(root, progress);
+    this.existing = new ExistingDirectories(progress);
     attributes.noteExisting(root, ".");
   }
 
@@ -233,12 +234,13 @@ public final class TreeLoader implements AutoCloseable {
   private void load(ArchivedFile file, LoadedFiles files) throws IOException {
     List<String> names = FileNames.of(file.name());
     int parent = parent(names);
+    String path = String.join("/", names);
+    existing.prepareFor(path, file, parent);
     if (file.isDirectory()) {
       makeDirectory(file, parent, names);
       return;
     }
     FileStat old = FilesAt.statIfThere(parent, last(names));
-    String path = String.join("/", names);
     if (old != null && old.isDirectory()) {
       removeOwnDirectory(path, parent, last(names));
       old = null;
@@ -281,7 +283,8 @@ public final class TreeLoader implements AutoCloseable {
       name = replace ? FileNames.temporary() : last(names);
       files.make(file, directory, name);
     }
-    report(file, attributes.apply(file, directory, name));
+    Audience reach = existing.reachOf(String.join("/", names));
+    report(file, attributes.apply(file, reach, directory, name));
     if (file.isFile() && LoadedPlacement.lacksStripes(file, directory, name)) {
       progress.warning(file.name(), OTHER_STRIPES);
     }
@@ -366,8 +369,11 @@ public final class TreeLoader implements AutoCloseable {
       FilesAt.makeDirectory(parent, name, MINE);
       made.add(path);
     } else {
+      if (isOnDisk && !made.contains(path)) {
+        existing.add(path, file, parent, name);
+      }
       if (old.uid() == LibC.INSTANCE.getuid() && (old.mode() & MINE) != MINE) {
-        FilesAt.setMode(parent, name, old.mode() | MINE); // until it gets the member's mode
+        FilesAt.setMode(parent, name, old.mode() | MINE); // until the load ends
       }
       if (LibC.INSTANCE.getuid() != 0 && old.uid() != LibC.INSTANCE.getuid()) {
         foreign.add(file.name());
@@ -382,8 +388,7 @@ public final class TreeLoader implements AutoCloseable {
     }
     report(file, Attributes.place(EvictionAttributes.protecting(file), parent, name));
     report(file, Attributes.place(placement.ofDirectory(file, names), parent, name));
-    boolean keepsMode = isOnDisk && old != null && !made.contains(path);
-    directories.put(path, keepsMode ? file.inPlaceOf(Objects.requireNonNull(old)) : file);
+    directories.put(path, file);
     changeTimes.onLoaded(path, file);
     progress.file(!path.isEmpty());
   }
@@ -433,11 +438,22 @@ public final class TreeLoader implements AutoCloseable {
         Integer parent = parentIfThere(names);
         if (parent != null) {
           letEvict(directory, parent, names);
-          report(directory, attributes.apply(directory, parent, last(names)));
+          finish(directory, parent, names);
         }
       } catch (SystemCallException e) {
         progress.problem(directory.name(), e.getMessage());
       }
+    }
+  }
+
+  private void finish(ArchivedFile directory, int parent, List<String> names)
+      throws SystemCallException {
+    String path = String.join("/", names);
+    if (existing.has(path)) {
+      report(directory, Attributes.applyExceptRights(directory, parent, last(names)));
+      existing.restoreMode(path, parent, last(names));
+    } else {
+      report(directory, attributes.apply(directory, existing.reachOf(path), parent, last(names)));
     }
   }
 

@@ -1,8 +1,8 @@
 package io.regionfs.origin;
 
+import io.regionfs.posix.PosixAcl;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,14 +11,9 @@ import java.util.List;
  * A cache has no ACLs. So group and others lose each bit of the mode that the origin's ACL denies
  * to any of them.
  */
-public final class Acls {
-  public static final String POSIX = "system.posix_acl_access";
+final class Acls {
+  static final String POSIX = PosixAcl.ACCESS;
   static final String NFS4 = "system.nfs4_acl";
-
-  // Source: linux/posix_acl_xattr.h
-  private static final int USER = 2;
-  private static final int GROUP_OBJ = 4;
-  private static final int GROUP = 8;
 
   // Source: RFC 7530, section 6.2.1
   private static final int ALLOW = 0;
@@ -30,19 +25,8 @@ public final class Acls {
 
   private Acls() {}
 
-  /** The group bits of the mode are the ACL's mask. */
-  public static int withinPosix(int mode, byte[] acl) {
-    ByteBuffer entries = ByteBuffer.wrap(acl).order(ByteOrder.LITTLE_ENDIAN);
-    int mask = mode >> 3 & 7;
-    int group = mask;
-    int others = mode & 7;
-    for (int at = Integer.BYTES; at + Long.BYTES <= acl.length; at += Long.BYTES) {
-      int tag = entries.getShort(at);
-      int permitted = entries.getShort(at + Short.BYTES) & mask;
-      group &= tag == USER || tag == GROUP_OBJ ? permitted : group;
-      others &= tag == USER || tag == GROUP ? permitted : others;
-    }
-    return (mode & Rights.OWNER_BITS) | group << 3 | others;
+  static int withinPosix(int mode, byte[] acl) {
+    return PosixAcl.within(mode, acl) & 0777;
   }
 
   /** An ACL that cannot be parsed leaves only the owner's bits. */

@@ -1,5 +1,6 @@
 package io.regionfs.persist;
 
+import io.regionfs.archive.Audience;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.DropBehind;
 import io.regionfs.posix.DurableFiles;
@@ -184,7 +185,7 @@ public final class DirectoryTarget implements Target {
   }
 
   @Override
-  public void setAccess(String key, Access source) throws IOException {
+  public void setAccess(String key, Audience source) throws IOException {
     TargetModes.apply(top.resolve(key), source);
   }
 
@@ -236,11 +237,11 @@ public final class DirectoryTarget implements Target {
 
   @Override
   public boolean create(String key, byte[] content) throws IOException {
-    return create(key, content, Access.EVERYBODY);
+    return create(key, content, Audience.EVERYBODY);
   }
 
   @Override
-  public boolean create(String key, byte[] content, Access source) throws IOException {
+  public boolean create(String key, byte[] content, Audience source) throws IOException {
     String unfinished = key + ".regionfs-" + Keys.random();
     ByteBuffer bytes = ByteBuffer.wrap(content);
     try {

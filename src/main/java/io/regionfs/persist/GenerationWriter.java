@@ -1,5 +1,6 @@
 package io.regionfs.persist;
 
+import io.regionfs.archive.Audience;
 import io.regionfs.archive.Progress;
 import java.io.IOException;
 import java.time.Instant;
@@ -119,8 +120,8 @@ final class GenerationWriter {
     byte[] bytes = ManifestFormat.write(manifest);
     Generation written = Generation.of(number, bytes);
     if (Generation.numbers(target).ceiling(number) == null) {
-      Access readers =
-          Access.ofListing(manifest.entries().stream().map(Manifest.Entry::file).toList());
+      Audience readers =
+          Audiences.ofListing(manifest.entries().stream().map(Manifest.Entry::file).toList());
       // A repeated request finds the key taken by the first.
       target.create(manifest.key(), bytes, readers);
     }

@@ -3,6 +3,7 @@ package io.regionfs.persist;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.regionfs.archive.ArchivedFile;
+import io.regionfs.archive.Audience;
 import io.regionfs.archive.FileNames;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.snapshot.Digest;
@@ -227,14 +228,15 @@ final class Pass {
 
   /** Also for reused files, whose sources may have been closed since they were sent. */
   private void setAccess() throws IOException {
-    Map<String, Access> sources = Access.byName(described());
-    Map<String, Access> byKey = new HashMap<>();
+    Map<String, Audience> sources = Audiences.byName(described());
+    Map<String, Audience> byKey = new HashMap<>();
     for (Item item : Lists.only(items, one -> !one.key.isEmpty())) {
       String path = item.member.file().name();
-      byKey.merge(item.key, sources.getOrDefault(path, Access.OWNER), Access::and);
+      byKey.merge(item.key, sources.getOrDefault(path, Audience.NOBODY), Audience::and);
       if (item.key.equals(item.ownKey)) {
         Keys.directoriesOf(item.key, path)
-            .forEach((key, source) -> byKey.put(key, sources.getOrDefault(source, Access.OWNER)));
+            .forEach(
+                (key, source) -> byKey.put(key, sources.getOrDefault(source, Audience.NOBODY)));
       }
     }
     workers.forEach(byKey.entrySet(), one -> target.setAccess(one.getKey(), one.getValue()));
@@ -287,7 +289,7 @@ final class Pass {
             .filter(item -> target.hasLinks() || item.key.isEmpty() || item.key.equals(item.ownKey))
             .map(item -> item.member.file().size() + " " + item.ownKey + "\n")
             .collect(Collectors.joining());
-    target.create(Keys.PLANS + name, keys.getBytes(UTF_8), Access.ofListing(described()));
+    target.create(Keys.PLANS + name, keys.getBytes(UTF_8), Audiences.ofListing(described()));
   }
 
   private List<ArchivedFile> described() {

@@ -1,6 +1,7 @@
 package io.regionfs.persist;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.archive.Audience;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -69,7 +70,7 @@ public interface Target extends Closeable {
    * Lets a file, or a directory of a pass, admit the users whom its source admits. Does nothing if
    * the target has no modes.
    */
-  default void setAccess(String key, Access source) throws IOException {}
+  default void setAccess(String key, Audience source) throws IOException {}
 
   /** Makes all earlier writes durable, where {@link #write} does not. */
   default void flush() throws IOException {}
@@ -100,7 +101,7 @@ public interface Target extends Closeable {
 
   /** As {@link #create(String, byte[])}, for contents that only some users may see. */
   @CanIgnoreReturnValue
-  default boolean create(String key, byte[] content, Access source) throws IOException {
+  default boolean create(String key, byte[] content, Audience source) throws IOException {
     return create(key, content);
   }
 

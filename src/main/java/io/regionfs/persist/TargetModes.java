@@ -1,9 +1,11 @@
 package io.regionfs.persist;
 
+import io.regionfs.archive.Audience;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
+import io.regionfs.posix.PosixAcl;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -22,7 +24,6 @@ final class TargetModes {
   private static final int SET_GID = 02000;
   private static final int USUAL_UMASK = 022;
   private static final int UMASK = umask();
-  private static final String ACL = "system.posix_acl_access";
 
   /** The file is another user's, or its filesystem has no modes. */
   private static final Set<Integer> REFUSALS =
@@ -38,11 +39,12 @@ final class TargetModes {
    * Opens or closes a file or a directory, so that it admits the users whom its source admits. As
    * for any new file, the umask counts unless the file has inherited an ACL.
    */
-  static void apply(Path file, Access source) throws IOException {
+  static void apply(Path file, Audience source) throws IOException {
     String path = NativeText.of(file);
     FileStat stat = FilesAt.stat(FilesAt.AT_FDCWD, path);
-    boolean hasAcl = source.bits() != 0 && FilesAt.xattr(FilesAt.AT_FDCWD, path, ACL) != null;
-    int shared = hasAcl ? source.forAnyGroup().bits() : source.forGroup(stat.gid()).bits() & ~UMASK;
+    boolean hasAcl = FilesAt.xattr(FilesAt.AT_FDCWD, path, PosixAcl.ACCESS) != null;
+    Audience copy = hasAcl ? Audience.ofCopy(FilesAt.AT_FDCWD, path) : Audience.of(stat);
+    int shared = source.limit(copy) & Audience.NOT_OWNER & (hasAcl ? PERMISSIONS : ~UMASK);
     int mode = stat.isDirectory() ? 0700 | shared : 0600 | (shared & 0066);
     if (mode == (stat.mode() & PERMISSIONS) || !(stat.isFile() || stat.isDirectory())) {
       return;

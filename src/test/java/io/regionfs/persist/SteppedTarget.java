@@ -1,5 +1,6 @@
 package io.regionfs.persist;
 
+import io.regionfs.archive.Audience;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Map;
@@ -72,7 +73,7 @@ record SteppedTarget(Target real, Step step) implements Target {
   }
 
   @Override
-  public void setAccess(String key, Access source) throws IOException {
+  public void setAccess(String key, Audience source) throws IOException {
     real.setAccess(key, source);
   }
 

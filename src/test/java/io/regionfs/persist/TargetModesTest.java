@@ -14,11 +14,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A target whose owner has opened it admits a user only to what the source admits that user. */
+/** Neither an opened target nor a load admits a user to more than the source admits that user. */
 class TargetModesTest extends PersistFixture {
   private static final int READ = 4;
   private static final int SEARCH = 1;
   private static final int OTHER_GROUP = 4321;
+  private static final int OTHER_USER = 4320;
 
   private static int mode(Path file) throws IOException {
     return (int) Files.getAttribute(file, "unix:mode") & 07777;
@@ -103,5 +104,72 @@ class TargetModesTest extends PersistFixture {
     }
     assertThat(load(1, loaded).problems()).isEmpty();
     assertThat(Integer.toOctalString(mode(loaded))).isEqualTo(expected);
+  }
+
+  @Test
+  void aLoadClosesNoDirectoryForFilesThatArePrivateThemselves() throws IOException {
+    write("shard", 10);
+    chmod(tree.resolve("shard"), 0600);
+    chmod(tree, 0700);
+    persist();
+    Path loaded = Files.createDirectory(top.resolve("loaded"));
+    chmod(loaded, 02575);
+
+    assertThat(load(1, loaded).problems()).isEmpty();
+    assertThat(mode(loaded)).isEqualTo(02575);
+  }
+
+  @Test
+  void nobodyCanReadMoreAfterALoadToADisk() throws IOException {
+    assumeThat(LibC.INSTANCE.getuid()).as("root, to choose groups").isZero();
+    List<String> directories = List.of("", "d", "d/e", "f");
+    List<Integer> groups = List.of(0, OTHER_GROUP, OTHER_GROUP + 1);
+    for (int round = 0; round < 30; round++) {
+      Path loaded = top.resolve("loaded" + round);
+      List<String> results = fill(tree, directories, "result");
+      List<String> earlier = fill(loaded, directories.subList(0, 1 + random.nextInt(4)), "earlier");
+      List<String> refused = new ArrayList<>();
+      for (int gid : groups) {
+        refused.addAll(refusals(gid, tree, results));
+        refused.addAll(refusals(gid, loaded, earlier));
+      }
+      Object owner = Files.getAttribute(loaded, "unix:uid");
+
+      assertThat(load(persist().manifest().generation(), loaded).problems()).isEmpty();
+
+      for (int gid : groups) {
+        refused.removeAll(refusals(gid, loaded, results));
+        refused.removeAll(refusals(gid, loaded, earlier));
+      }
+      assertThat(refused).as("seed %d, round %d: opened", seed, round).isEmpty();
+      assertThat(Files.getAttribute(loaded, "unix:uid")).isEqualTo(owner);
+    }
+  }
+
+  /** Makes a file in each directory, gives both any rights, and returns the files' names. */
+  private List<String> fill(Path start, List<String> directories, String file) throws IOException {
+    List<String> names = new ArrayList<>();
+    for (String name : directories) {
+      Path directory = Files.createDirectories(start.resolve(name));
+      chmod(directory, List.of(0755, 0755, 0750, 0711, 0705, 0700).get(random.nextInt(6)));
+      Path made = Files.writeString(directory.resolve(file), "" + random.nextLong());
+      chmod(made, List.of(0644, 0640, 0604, 0600).get(random.nextInt(4)));
+      for (Path one : List.of(directory, made)) {
+        Files.setAttribute(one, "unix:gid", random.nextBoolean() ? 0 : OTHER_GROUP);
+        Files.setAttribute(one, "unix:uid", random.nextInt(3) == 0 ? OTHER_USER : 0);
+      }
+      names.add(start.relativize(made).toString());
+    }
+    return names;
+  }
+
+  private static List<String> refusals(int gid, Path start, List<String> names) throws IOException {
+    List<String> refused = new ArrayList<>();
+    for (String name : names) {
+      if (!may(gid, READ, start, name)) {
+        refused.add(name + " for group " + gid);
+      }
+    }
+    return refused;
   }
 }

@@ -4,10 +4,10 @@ import static io.regionfs.posix.FilesAt.AT_FDCWD;
 
 import io.regionfs.archive.Audience;
 import io.regionfs.model.Errno;
-import io.regionfs.origin.Acls;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.PosixAcl;
 import io.regionfs.posix.SystemCallException;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,8 +20,6 @@ import java.util.stream.Stream;
  * staged-in one. Names are as in {@link TreeCopy}. For one request.
  */
 final class DirectoryAttributes {
-  static final String DEFAULT_ACL = "system.posix_acl_default";
-
   private final AgentCall.Copy request;
   private final Set<String> made;
   private final TargetTree target;
@@ -94,14 +92,18 @@ final class DirectoryAttributes {
       attempt(name, "owner", () -> FilesAt.setOwner(AT_FDCWD, copy, stat.uid(), stat.gid()));
     }
     Audience wanted = Audience.of(stat);
-    int allowed = wanted.keepGroup(AT_FDCWD, copy) & rights.limitOf(name, FilesAt.stat(copy).gid());
-    attempt(name, "default ACL", () -> copyAttribute(original, copy, DEFAULT_ACL));
+    int grouped = wanted.keepGroup(AT_FDCWD, copy);
+    // The copy gets the original's ACL in place of its own, and an ACL may name any user.
+    boolean getsAcl = TargetRights.acl(original) != null;
+    Audience copied = getsAcl ? Audience.EVERYBODY : Audience.of(FilesAt.stat(copy));
+    int allowed = grouped & rights.limitOf(name, copied);
+    attempt(name, "default ACL", () -> copyAttribute(original, copy, PosixAcl.DEFAULT));
     attempt(
         name,
         "ACL",
         allowed == wanted.mode()
-            ? () -> copyAttribute(original, copy, Acls.POSIX)
-            : () -> FilesAt.removeXattr(AT_FDCWD, copy, Acls.POSIX));
+            ? () -> copyAttribute(original, copy, PosixAcl.ACCESS)
+            : () -> FilesAt.removeXattr(AT_FDCWD, copy, PosixAcl.ACCESS));
     int mode =
         TargetRights.acl(copy) == null ? allowed & TargetRights.audience(original).mode() : allowed;
     attempt(name, "mode", () -> FilesAt.setMode(AT_FDCWD, copy, mode));

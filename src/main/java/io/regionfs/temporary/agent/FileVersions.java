@@ -2,12 +2,12 @@ package io.regionfs.temporary.agent;
 
 import io.regionfs.archive.Checksum;
 import io.regionfs.model.Errno;
-import io.regionfs.origin.Acls;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.NativeText;
+import io.regionfs.posix.PosixAcl;
 import io.regionfs.posix.SystemCallException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -109,7 +109,7 @@ final class FileVersions implements AutoCloseable {
             .putInt(stat.uid())
             .putInt(stat.gid())
             .flip());
-    for (String kind : List.of(Acls.POSIX, DirectoryAttributes.DEFAULT_ACL)) {
+    for (String kind : List.of(PosixAcl.ACCESS, PosixAcl.DEFAULT)) {
       byte[] acl = FilesAt.xattr(directory, name, kind);
       sum.add(ByteBuffer.wrap(acl == null ? new byte[1] : acl));
     }

@@ -2,40 +2,32 @@ package io.regionfs.temporary.agent;
 
 import io.regionfs.archive.Audience;
 import io.regionfs.archive.Caches;
-import io.regionfs.origin.Acls;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.NativeText;
+import io.regionfs.posix.PosixAcl;
 import io.regionfs.posix.SystemCallException;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps copies from users who could not get at their sources. A mode alone does not do that: the
- * copy may get another group, lose its ACL, or go into a directory that is more open.
- *
- * <p>A <em>barrier</em> is a directory of the source that refuses users whom the target's
- * directories admit so far. Names are as in {@link TreeCopy}. For one thread.
+ * Applies the rule of {@link Audience} to staging. A mode alone does not keep it: the copy may get
+ * another group, lose its ACL, or go into a directory that is more open. Names are as in {@link
+ * TreeCopy}. For one thread.
  */
 final class TargetRights {
   private static final int PERMISSIONS = 07777;
   private static final int OTHERS = 07;
-  private static final int SEARCH_BITS = 011;
-
-  /** Stands for the users whom an ACL names. */
-  private static final int NO_GROUP = -1;
 
   private final AgentCall.Copy request;
   private final TargetTree target;
 
-  /** Those at and above each directory. */
-  private final Map<String, List<Audience>> barriers = new HashMap<>();
+  /** By directory. */
+  private final Map<String, Audience> reaches = new HashMap<>();
 
   TargetRights(AgentCall.Copy request) {
     this.request = request;
@@ -48,39 +40,35 @@ final class TargetRights {
   }
 
   /**
-   * Closes an existing directory of the target if its source is all that protects some entry. That
-   * tells a directory that was made private from one that has only got the job's umask.
+   * Closes an existing directory of the target if its source is all that protects some entry.
    *
    * @param name its parents have had their turn
    * @return a remark for the user
    */
   Optional<String> narrow(String name) {
     try {
-      FileStat found = target.find(name).filter(FileStat::isDirectory).orElse(null);
-      if (found == null) {
+      if (!target.isDirectory(name)
+          || reachIn(name).equals(Audience.EVERYBODY)
+          || !hasEntryThatRelies(name)) {
         return Optional.empty();
       }
-      int old = found.mode() & PERMISSIONS;
-      int mode = old & limit(barriersAt(name), audienceInTarget(name, found).gid());
-      if (mode == old || !hasEntryForOthers(name)) {
-        return Optional.empty();
-      }
-      FilesAt.setMode(FilesAt.AT_FDCWD, target.path(name), mode);
-      barriers.remove(name);
+      int old = inTarget(name).mode();
+      reachIn(name).close(FilesAt.AT_FDCWD, target.path(name));
+      reaches.remove(name);
       return Optional.of(
           "%s now has mode %o instead of %o, because it gets files that were private"
-              .formatted(target.shown(name), mode, old));
+              .formatted(target.shown(name), inTarget(name).mode(), old));
     } catch (SystemCallException e) {
       return Optional.empty(); // it is another user's, so each copy in it is closed instead
     }
   }
 
-  private boolean hasEntryForOthers(String name) throws SystemCallException {
+  private boolean hasEntryThatRelies(String name) throws SystemCallException {
     int directory = FilesAt.openDirectory(source(name));
     try {
       for (FilesAt.Entry entry : Caches.list(directory).entries()) {
         FileStat stat = FilesAt.statIfThere(directory, entry.name());
-        if (stat != null && stat.type() != FileStat.SYMLINK && (stat.mode() & OTHERS) != 0) {
+        if (stat != null && Audience.reliesOnDirectory(stat.type(), stat.mode())) {
           return true;
         }
       }
@@ -102,19 +90,19 @@ final class TargetRights {
       return;
     }
     int mode = Audience.of(stat).keepGroup(FilesAt.AT_FDCWD, copy);
-    FileStat copied = FilesAt.stat(copy);
     if (acl(original) != null && acl(copy) == null) {
       mode &= audience(original).mode();
     }
-    mode &= limit(barriersAt(TreeCopy.parent(name)), copied.gid());
+    Audience copied = Audience.ofCopy(FilesAt.AT_FDCWD, copy);
+    mode &= limitOf(name, copied);
     if (isFollowed) {
-      mode &= limit(hiding(original), copied.gid());
+      mode &= hiding(original).limit(copied);
     }
     FileStat replaced = isStaged(name) ? null : target.find(name).orElse(null);
     if (replaced != null && replaced.isFile()) {
-      mode &= audience(target.path(name)).limit(Audience.READ, copied.gid());
+      mode &= audience(target.path(name)).who(Audience.READ).limit(Audience.of(FilesAt.stat(copy)));
     }
-    setIfNarrower(copy, copied, mode);
+    setIfNarrower(copy, copied.mode(), mode);
   }
 
   /**
@@ -131,19 +119,20 @@ final class TargetRights {
       Audience original = Audience.of(FilesAt.stat(source(name)));
       if (!copied.isDirectory() || !original.giveGroup(FilesAt.AT_FDCWD, target.path(name))) {
         setIfNarrower(
-            target.path(name), copied, original.keepGroup(FilesAt.AT_FDCWD, target.path(name)));
+            target.path(name),
+            copied.mode(),
+            original.keepGroup(FilesAt.AT_FDCWD, target.path(name)));
       }
     } catch (SystemCallException e) {
       return; // it has vanished, which the stage-in reports
     }
   }
 
-  private static void setIfNarrower(String path, FileStat now, int mode)
-      throws SystemCallException {
-    int refused = now.mode() & Audience.NOT_OWNER & ~mode;
+  private static void setIfNarrower(String path, int now, int mode) throws SystemCallException {
+    int refused = now & Audience.NOT_OWNER & ~mode;
     try {
       if (refused != 0) {
-        FilesAt.setMode(FilesAt.AT_FDCWD, path, now.mode() & PERMISSIONS & ~refused);
+        FilesAt.setMode(FilesAt.AT_FDCWD, path, now & PERMISSIONS & ~refused);
       }
     } catch (SystemCallException e) {
       if (!DirectoryAttributes.isRefusal(e)) { // else the target has no modes, and tar has warned
@@ -152,37 +141,29 @@ final class TargetRights {
     }
   }
 
-  /** A mask for the mode of a directory with this group. */
-  int limitOf(String name, int gid) throws SystemCallException {
-    return limit(barriersAt(TreeCopy.parent(name)), gid);
+  /** A mask for the mode of this name's copy. */
+  int limitOf(String name, Audience copy) throws SystemCallException {
+    return reachIn(TreeCopy.parent(name)).limit(copy);
   }
 
-  private static int limit(List<Audience> barriers, int gid) {
-    return barriers.stream()
-        .mapToInt(barrier -> barrier.limit(Audience.SEARCH, gid))
-        .reduce(PERMISSIONS, (one, other) -> one & other);
-  }
-
-  private List<Audience> barriersAt(String name) throws SystemCallException {
-    List<Audience> known = barriers.get(name);
-    if (known == null) {
-      known = new ArrayList<>(name.equals(".") ? aboveTop() : barriersAt(TreeCopy.parent(name)));
-      FileStat found = target.find(name).orElse(null);
+  private Audience reachIn(String directory) throws SystemCallException {
+    Audience reach = reaches.get(directory);
+    if (reach == null) {
+      reach = directory.equals(".") ? aboveTop() : reachIn(TreeCopy.parent(directory));
+      FileStat found = target.find(directory).orElse(null);
       if (found != null) {
-        Audience admitted = audienceInTarget(name, found);
-        int searching = admitted.mode() & SEARCH_BITS;
-        if (searching != 0 && !hasRightsOfSource(name, found)) {
-          known.add(audience(source(name) + "/."));
+        if (!hasRightsOfSource(directory, found)) {
+          reach = reach.through(audience(source(directory) + "/."));
         }
-        known.removeIf(one -> (searching & ~one.limit(Audience.SEARCH, admitted.gid())) == 0);
+        reach = reach.behind(inTarget(directory));
       }
-      barriers.put(name, known);
+      reaches.put(directory, reach);
     }
-    return known;
+    return reach;
   }
 
-  private Audience audienceInTarget(String name, FileStat found) throws SystemCallException {
-    return new Audience(acl(target.path(name)) == null ? found.gid() : NO_GROUP, found.mode());
+  private Audience inTarget(String name) throws SystemCallException {
+    return Audience.ofCopy(FilesAt.AT_FDCWD, target.path(name));
   }
 
   /** Where a directory has come from, it is as open as its owner wants it. */
@@ -206,41 +187,38 @@ final class TargetRights {
     return request.input().isTarget() && request.input().versions().containsKey(name);
   }
 
-  private List<Audience> aboveTop() throws SystemCallException {
-    return request.input().isTarget() ? List.of() : above(MountLinks.realPath(source(".")), "");
+  private Audience aboveTop() throws SystemCallException {
+    return request.input().isTarget()
+        ? Audience.EVERYBODY
+        : above(MountLinks.realPath(source(".")), "");
   }
 
-  /** The directories above the file that a link leads to, but not above the link. */
-  private List<Audience> hiding(String real) throws SystemCallException {
+  /**
+   * Who gets through the directories above the file that a link leads to, but not above the link.
+   */
+  private Audience hiding(String real) throws SystemCallException {
     return above(real, MountLinks.realPath(source(".")));
   }
 
-  /** The directories of the mount above a real path, except those that contain another one. */
-  private List<Audience> above(String real, String other) throws SystemCallException {
-    List<Audience> all = new ArrayList<>();
+  /** The same for the mount's directories above a real path, except those above another one. */
+  private Audience above(String real, String other) throws SystemCallException {
+    Audience reach = Audience.EVERYBODY;
     if (!request.input().mountPoint().isEmpty()) {
       String mount = MountLinks.realPath(NativeText.of(request.input().mountPoint()));
       for (String at = TreeCopy.parent(real);
           MountLinks.isAtOrBelow(at, mount) && !MountLinks.isAtOrBelow(other, at);
           at = TreeCopy.parent(at)) {
-        all.add(audience(at));
+        reach = reach.through(audience(at));
       }
     }
-    return all;
+    return reach;
   }
 
-  /** With a mode that admits nobody whom the file's ACL refuses. */
   static Audience audience(String path) throws SystemCallException {
-    Audience plain = Audience.of(FilesAt.stat(path));
-    byte[] acl = acl(path);
-    return acl == null
-        ? plain
-        : new Audience(
-            plain.gid(),
-            (plain.mode() & ~Audience.NOT_OWNER) | Acls.withinPosix(plain.mode(), acl));
+    return Audience.ofSource(FilesAt.AT_FDCWD, path);
   }
 
   static byte @Nullable [] acl(String path) throws SystemCallException {
-    return FilesAt.xattr(FilesAt.AT_FDCWD, path, Acls.POSIX);
+    return FilesAt.xattr(FilesAt.AT_FDCWD, path, PosixAcl.ACCESS);
   }
 }
