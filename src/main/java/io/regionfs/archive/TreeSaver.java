@@ -52,6 +52,7 @@ public final class TreeSaver implements AutoCloseable {
 
   private final int root;
   private final boolean isInCache;
+  private final boolean expectsLostStores;
   private final Progress progress;
   private final ExecutorService readers =
       Executors.newFixedThreadPool(READERS, DaemonThreads.numbered("regionfs-save"));
@@ -63,8 +64,6 @@ public final class TreeSaver implements AutoCloseable {
   private final Map<FileIdentity, String> linked = new HashMap<>();
 
   private final StripedDirectories striped = new StripedDirectories();
-
-  private volatile boolean expectsLostStores;
 
   /**
    * @param file null: there are no more
@@ -80,12 +79,21 @@ public final class TreeSaver implements AutoCloseable {
       SavedFile file, ByteBuffer first, @Nullable String version, boolean lacksStores) {}
 
   /**
+   * Has all hosts write their mappings back, so that the archive gets all earlier stores.
+   *
    * @param directory its path
    */
   public TreeSaver(String directory, Progress progress) throws IOException {
     this.root = FilesAt.openDirectory(directory);
     this.progress = progress;
     this.isInCache = Caches.isInCache(root);
+    try {
+      LostStores.writeBackAll(root);
+      this.expectsLostStores = LostStores.mayExist(root);
+    } catch (IOException e) {
+      LibC.INSTANCE.close(root);
+      throw e;
+    }
   }
 
   /**
@@ -100,8 +108,6 @@ public final class TreeSaver implements AutoCloseable {
     if (path != null) {
       linked.put(FileIdentity.of(FilesAt.stat(path)), "");
     }
-    LostStores.writeBackAll(root);
-    expectsLostStores = LostStores.mayExist(root);
     finder.start();
     try {
       Found next = next();
