@@ -128,7 +128,7 @@ final class MissingFiles {
   /** A torn file that has been removed or renamed is missed no more. */
   void forgetRemoved(int root) throws IOException {
     for (String name : List.copyOf(torn)) {
-      if (!lost.containsKey(name) && FileStatus.of(root, name).isEmpty()) {
+      if (!isLost(name) && FileStatus.of(root, name).isEmpty()) {
         torn.remove(name);
         busy.remove(name);
       }
@@ -152,9 +152,11 @@ final class MissingFiles {
 
   /** The files to be read after the snapshot. */
   List<String> torn() {
-    return Lists.only(
-        torn,
-        name -> !lost.containsKey(name) && FileNames.upwards(name).noneMatch(blocked::contains));
+    return Lists.only(torn, name -> !isLost(name) && !incomplete.contains(name));
+  }
+
+  private boolean isLost(String name) {
+    return lost.containsKey(name) || FileNames.upwards(name).anyMatch(blocked::contains);
   }
 
   /** The names whose present bytes a generation lacks. */
@@ -168,8 +170,7 @@ final class MissingFiles {
   /** Those of them that no lost host excuses. */
   List<String> missingThoughReadable() {
     return Lists.only(
-        missing(),
-        name -> busy.containsKey(name) && !torn.contains(name) && !lost.containsKey(name));
+        missing(), name -> busy.containsKey(name) && !torn.contains(name) && !isLost(name));
   }
 
   /** What a snapshot leaves out. */
@@ -203,7 +204,7 @@ final class MissingFiles {
     }
     for (String name : missing()) {
       String why =
-          busy.containsKey(name)
+          busy.containsKey(name) && !isLost(name)
               ? "it changes whenever it is read"
               : "it cannot be read, as after the loss of its host";
       String result = stored.contains(name) ? "its last stored copy is kept" : "it is left out";

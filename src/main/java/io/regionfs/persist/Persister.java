@@ -343,8 +343,7 @@ public final class Persister implements AutoCloseable {
     if (trusted.isPresent()) {
       assessor.continueFrom(trusted.get(), history);
     }
-    tears.continueFrom(trusted.orElse(Manifest.NONE));
-    trusted.filter(last -> !last.header().source().equals(source)).ifPresent(tears::onLoaded);
+    tears.continueFrom(trusted.orElse(Manifest.NONE), source);
     if (expectsLosses || missing.hasLost()) {
       missing.probe(root, options.excluded, digests.keySet(), workers);
     }
@@ -360,6 +359,11 @@ public final class Persister implements AutoCloseable {
             TreeSnapshot.take(root, options.excluded.withFiles(absent), policy, workers);
         MemoryGuard guard = new MemoryGuard(root, snapshot.files())) {
       lineage.requireLoaded(false);
+      if (!missing.torn().isEmpty()
+          || snapshot.statuses().stream().anyMatch(FileStatus::isWritten)) {
+        // A checkpoint may count rows that another host has stored since the first write-back.
+        LostStores.writeBackAll(root);
+      }
       if (missing.findIncomplete(root, options.excluded)) {
         missing.requireNoneIncomplete(); // the snapshot has it
       }

@@ -18,9 +18,20 @@ final class Tears {
     manifest.torn().forEach(entry -> loaded.put(entry.contents(), entry.tear()));
   }
 
-  /** The next generation follows this one. */
-  void continueFrom(Manifest last) {
+  /**
+   * The next generation follows this one. Another process may have loaded its torn files.
+   *
+   * @param source the id of the directory
+   */
+  void continueFrom(Manifest last, String source) {
     base = last;
+    boolean isOfAnotherDirectory = !last.header().source().equals(source);
+    for (Entry entry : last.torn()) {
+      boolean wasStoredAtRest = !entry.version().isEmpty();
+      if (isOfAnotherDirectory || wasStoredAtRest) {
+        loaded.put(entry.contents(), entry.tear());
+      }
+    }
   }
 
   /** For a file that was read while it changed. */

@@ -50,6 +50,23 @@ class ChangingFilesTest extends PersistFixture {
     assertRestorable();
   }
 
+  @Test
+  void aLoadedTornFileKeepsItsWholeCopyWhicheverProcessPersistsIt() throws IOException {
+    MappedRows buffer = new MappedRows(tree.resolve("buffer"));
+    persist();
+    buffer.add();
+    persist(tree, new SteppedTarget(target, any -> buffer.add()), keeping(1));
+    Path loaded = load();
+    Files.setAttribute(loaded.resolve("buffer"), "user:regionfs.version", new byte[] {'1'});
+
+    for (int pass = 0; pass < 3; pass++) {
+      Files.writeString(loaded.resolve("log"), "pass " + pass);
+      Manifest manifest = persist(loaded, target, keeping(1)).manifest();
+      assertThat(manifest.lastWholeCopies()).as("pass %d", pass).containsExactly(1L);
+    }
+    assertThat(MappedRows.countIn(load(1).resolve("buffer"))).isZero();
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"SQLite format 3\0", "checksumDUCK"})
   void aBusyDatabaseFailsALastPassButLetsItStoreTheCheckpoint(String header) throws IOException {

@@ -152,7 +152,7 @@ final class ModelRuns {
     }
     long number = newest == null ? 1 : newest.generation() + 1;
     String pass = Keys.newPass(number);
-    tears.continueFrom(Objects.requireNonNullElse(newest, Manifest.NONE));
+    tears.continueFrom(Objects.requireNonNullElse(newest, Manifest.NONE), "");
     Set<String> logs = assessor.activity.logs();
     List<Manifest.Entry> entries =
         directory.nodes.keySet().stream()
