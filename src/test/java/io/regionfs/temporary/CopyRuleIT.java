@@ -66,6 +66,26 @@ class CopyRuleIT {
 
   @Test
   @Tag("full")
+  void requeuedJobsKeepTheNewFilesOfACache() throws Exception {
+    String script =
+        """
+        job --hosts gpu01,gpu02 --persist w=target -- '
+          ssh gpu02 $rule change 1$seed /tmp/m/w $PWD/origin'
+        job --hosts gpu01,gpu02 --persist w=target -- '
+          $rule same plain /tmp/m/w
+          for tree in plain /tmp/m/w; do $rule change 2$seed $tree $PWD/origin; done'
+        job --hosts gpu01 --persist w=target -- '
+          $rule same plain /tmp/m/w; seq 400000 >/tmp/m/w/data/train/half; exit 137' || test $? = 137
+        job --hosts gpu01 --persist w=target -- '$rule same plain /tmp/m/w'
+        regionfs load target loaded; $rule new plain loaded origin
+        """;
+    try (SshHosts hosts = new SshHosts(2)) {
+      hosts.on("gpu01", start() + script).succeeded();
+    }
+  }
+
+  @Test
+  @Tag("full")
   void aNewFileComesBackBesideOneThatTheOriginHasGotSince() throws Exception {
     String script =
         """
