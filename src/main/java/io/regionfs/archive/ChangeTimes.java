@@ -1,6 +1,8 @@
 package io.regionfs.archive;
 
+import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * programs find their newest checkpoint by either. No call sets a change time, so each file is
  * touched in its turn. For one thread.
  */
-final class ChangeTimes {
+public final class ChangeTimes {
   /** So many of the newest files wait for a coarse clock, so that their change times differ. */
   private static final int MOST_DISTINCT = 256;
 
@@ -39,6 +41,29 @@ final class ChangeTimes {
 
   ChangeTimes(Parents parents) {
     this.parents = parents;
+  }
+
+  /**
+   * Orders files that another program has copied.
+   *
+   * @param paths from the directory
+   */
+  public static void order(String directory, List<String> paths) throws SystemCallException {
+    int root = FilesAt.openDirectory(directory);
+    try (Parents parents = new Parents(root)) {
+      ChangeTimes times = new ChangeTimes(parents);
+      for (String path : paths) {
+        try {
+          FileStat stat = FilesAt.stat(root, path);
+          times.loaded.put(path, new Loaded(path, stat.accessed(), stat.modified()));
+        } catch (SystemCallException e) {
+          // It has vanished, is evicted, or lies below a closed directory.
+        }
+      }
+      times.order();
+    } finally {
+      LibC.INSTANCE.close(root);
+    }
   }
 
   void onLoaded(String path, ArchivedFile file) {

@@ -170,6 +170,7 @@ public final class Agent {
     answer(AgentCall.FINGERPRINT, path -> Fingerprint.of(Path.of(path.text())));
     answer(AgentCall.LIST, source -> whileMounted(copier::list, source));
     answer(AgentCall.COPY, request -> whileMounted(copier::copy, request));
+    perform(AgentCall.ORDER_CHANGE_TIMES, TreeCopy::orderChangeTimes);
     answer(AgentCall.RECORD, files -> whileMounted(changes::record, files));
     perform(AgentCall.STORE_INPUT, work::store);
     answer(AgentCall.INPUT, none -> work.input());

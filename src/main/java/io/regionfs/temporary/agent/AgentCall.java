@@ -191,6 +191,10 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Copy, Copied> NARROW =
       new AgentCall<>("narrow", Copy.class, Copied.class, LONG);
 
+  /** See {@link io.regionfs.archive.ChangeTimes}. */
+  public static final AgentCall<Share, Empty> ORDER_CHANGE_TIMES =
+      new AgentCall<>("order-change-times", Share.class, Empty.class, LONG);
+
   /** See {@link DirectoryAttributes}. */
   public static final AgentCall<Directories, Copied> FINISH_DIRECTORIES =
       new AgentCall<>("finish-directories", Directories.class, Copied.class, LONG);
@@ -393,6 +397,7 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * @param links see {@link MountLinks#changes}
    * @param remarks for the user, each about one link or cache
    * @param vanished the names that were removed while they were listed
+   * @param newest see {@link NewestNames}; empty for a stage-out
    */
   public record Tree(
       List<Item> files,
@@ -400,7 +405,8 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
       List<String> failures,
       Map<String, String> links,
       List<String> remarks,
-      List<String> vanished) {}
+      List<String> vanished,
+      List<String> newest) {}
 
   /**
    * Asks to copy files.

@@ -1,10 +1,12 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.archive.ChangeTimes;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
@@ -179,6 +181,10 @@ public final class TreeCopy {
       throw new CommandException(attributes.failures().get(0));
     }
     return new AgentCall.Copied(attributes.warning(), List.of(), List.of());
+  }
+
+  static void orderChangeTimes(AgentCall.Share newest) throws SystemCallException {
+    ChangeTimes.order(NativeText.of(newest.directory()), names(newest.items()));
   }
 
   private static void sync(String directory) throws IOException, InterruptedException {

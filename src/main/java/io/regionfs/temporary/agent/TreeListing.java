@@ -47,6 +47,7 @@ final class TreeListing {
   private final Set<String> inWritableCaches = new HashSet<>();
   private final ClosingFiles closing = new ClosingFiles();
   private final List<String> withLostStores = new ArrayList<>();
+  private final NewestNames newest = new NewestNames();
   private int top = -1;
   private boolean expectsLostStores;
   private boolean isInCache;
@@ -75,7 +76,13 @@ final class TreeListing {
         failures.add(0, LostStores.text(withLostStores));
       }
       return new AgentCall.Tree(
-          List.copyOf(files.values()), directories, failures, links, remarks, vanished);
+          List.copyOf(files.values()),
+          directories,
+          failures,
+          links,
+          remarks,
+          vanished,
+          newest.names());
     } finally {
       LibC.INSTANCE.close(top);
     }
@@ -184,6 +191,9 @@ final class TreeListing {
   private void add(int directory, String entry, String name, String root)
       throws SystemCallException {
     FileStat stat = FilesAt.stat(directory, entry);
+    if (!source.lastCopy()) {
+      newest.add(name, stat.modified());
+    }
     String key = stat.links() == 1 ? name : stat.filesystem() + ":" + stat.inode();
     switch (stat.type()) {
       case FileStat.DIRECTORY -> addDirectory(directory, entry, name);

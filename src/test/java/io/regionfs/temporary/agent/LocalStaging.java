@@ -33,6 +33,7 @@ final class LocalStaging {
               "" + source, "" + mount, items, false, directories, AgentCall.Input.NONE);
       vanished.addAll(copier.copy(request).vanished());
     }
+    TreeCopy.orderChangeTimes(new AgentCall.Share("" + mount, TreeCopy.together(tree.newest())));
     List<AgentCall.Item> all = new ArrayList<>(tree.files());
     all.addAll(TreeCopy.items(tree.directories()));
     input = changes.record(new AgentCall.Share("" + mount, all));
