@@ -1,7 +1,9 @@
 package io.regionfs.simulation;
 
 import io.regionfs.metaserver.state.StateView;
+import io.regionfs.fs.FileSystem.Created;
 import io.regionfs.model.AttributeChange;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
@@ -13,7 +15,9 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** A program's call in progress, and each {@link Cause} that has applied since it began. */
 final class Call {
@@ -125,6 +129,16 @@ final class Call {
             : cluster.consensus.layoutOf(file);
     long offset = (boolean) arguments.get(4) ? Long.MAX_VALUE : (long) arguments.get(0);
     return new Room(cluster, outages, file, layout).isLacking(offset, bytes);
+  }
+
+  /** The file whose listed backups must exist, now that the call has returned this. */
+  Optional<InodeId> promisedFile(@Nullable Object result) {
+    return switch (method) {
+      case "create" -> Optional.ofNullable((Created) result).map(made -> made.attributes().inode());
+      case "makeFile" -> Optional.ofNullable((Attributes) result).map(Attributes::inode);
+      case "write" -> inodes.stream().findFirst();
+      default -> Optional.empty();
+    };
   }
 
   /** A new file's open ends with the lease, and others can then remove the file. */

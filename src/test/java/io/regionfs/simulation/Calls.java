@@ -72,7 +72,9 @@ final class Calls {
               call.noteCauses(faults.outages);
               open.add(call);
               try {
-                return watchResult(method.invoke(target, given), node, arguments);
+                Object result = method.invoke(target, given);
+                call.promisedFile(result).ifPresent(faults.outages::onPromised);
+                return watchResult(result, node, arguments);
               } catch (InvocationTargetException e) {
                 throw e.getCause() instanceof FsException failure
                     ? explain(call, failure)
@@ -86,7 +88,6 @@ final class Calls {
   private @Nullable Object watchResult(
       @Nullable Object result, NodeHost.Node node, List<Object> arguments) {
     if (result instanceof FileSystem.Created made) {
-      faults.outages.onCreated(made.attributes().inode());
       List<Object> inodes = List.of(made.attributes().inode(), arguments.get(0));
       return new FileSystem.Created(
           made.attributes(), watch(OpenFile.class, made.file(), node, inodes));

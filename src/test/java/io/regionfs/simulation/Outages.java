@@ -33,8 +33,8 @@ final class Outages {
 
   private final Set<InodeId> lost = new HashSet<>();
 
-  /** The files whose creating open has returned. */
-  private final Set<InodeId> created = new HashSet<>();
+  /** The files whose backups are promised. */
+  private final Set<InodeId> promised = new HashSet<>();
 
   /** The node that has lost its lease before a second one had joined, until it is back. */
   private NodeId lostAlone = NodeId.NONE;
@@ -52,8 +52,9 @@ final class Outages {
     update();
   }
 
-  void onCreated(InodeId file) {
-    created.add(file);
+  /** The open or mknod that creates the file has returned, or a write to it has. */
+  void onPromised(InodeId file) {
+    promised.add(file);
   }
 
   private void update() {
@@ -87,11 +88,11 @@ final class Outages {
 
   /**
    * In a delegated directory, a file's first layout lists its backups while the command is still on
-   * its way to them. They are promised only when the creating open returns.
+   * its way to them. The file is replicated only when the creating call returns.
    */
   private boolean isNotMadeYet(InodeId file, NodeId backup) {
     Layout layout = consensus.layoutOf(file);
-    if (created.contains(file) || layout.version() != 1 || layout.roleOf(backup) != Role.IN_SYNC) {
+    if (promised.contains(file) || layout.version() != 1 || layout.roleOf(backup) != Role.IN_SYNC) {
       return false;
     }
     NodeHost host = cluster.host(backup);
