@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 final class Call {
   /** The calls that need a file's bytes. */
   private static final Set<String> ON_BYTES =
-      Set.of("open", "create", "makeFile", "read", "write", "allocate", "flush", "fsync", "close");
+      Set.of("open", "create", "makeFile", "read", "readPages", "write", "writePages", "allocate", "flush", "fsync", "close");
 
   /** A write may touch two more pages than its length fills. */
   private static final int EDGE_BYTES = 8192;
@@ -72,7 +72,7 @@ final class Call {
       }
     }
     note(Cause.LEASE_LOST, outages.hasLostLease(node, lostLeases));
-    long bytes = method.equals("write") ? (int) arguments.get(3) + EDGE_BYTES : 0;
+    long bytes = method.equals("write") || writesBack() ? (int) arguments.get(3) + EDGE_BYTES : 0;
     for (InodeId inode : inodes) {
       note(Cause.COPIES_AWAY, needsBytes() && outages.areCopiesAway(inode));
       note(Cause.HOLDER_AWAY, outages.isHolderAway(inode));
@@ -82,7 +82,7 @@ final class Call {
           Cause.PRIMARY_AWAY,
           (sets("replicas") || (needsBytes() && state.state().isGone(inode.value())))
               && primaries.stream().anyMatch(outages::isAway));
-      if (bytes > 0 && (boolean) arguments.get(4) && !layout.equals(Layout.NONE)) {
+      if (appends() && !layout.equals(Layout.NONE)) {
         homes.add(layout.home());
         note(Cause.APPEND_IN_DOUBT, homes.size() > 1 && hasHomeRestarted());
       }
@@ -108,6 +108,18 @@ final class Call {
         .anyMatch(host -> ClockDrift.atLeast(now - host.process().startedAt) < age);
   }
 
+  private boolean appends() {
+    return method.equals("write") && (boolean) arguments.get(4);
+  }
+
+  boolean writesBack() {
+    return method.equals("writePages");
+  }
+
+  boolean reportsWriteBacks() {
+    return method.equals("fsync");
+  }
+
   private boolean sets(String attribute) {
     return method.equals("setXattr")
         && new String((byte[]) arguments.get(1), StandardCharsets.UTF_8)
@@ -127,7 +139,7 @@ final class Call {
         cluster.consensus.view().state().isGone(file.value())
             ? Layout.plain(node.membership().node())
             : cluster.consensus.layoutOf(file);
-    long offset = (boolean) arguments.get(4) ? Long.MAX_VALUE : (long) arguments.get(0);
+    long offset = appends() ? Long.MAX_VALUE : (long) arguments.get(0);
     return new Room(cluster, outages, file, layout).isLacking(offset, bytes);
   }
 
@@ -136,7 +148,7 @@ final class Call {
     return switch (method) {
       case "create" -> Optional.ofNullable((Created) result).map(made -> made.attributes().inode());
       case "makeFile" -> Optional.ofNullable((Attributes) result).map(Attributes::inode);
-      case "write" -> inodes.stream().findFirst();
+      case "write", "writePages" -> inodes.stream().findFirst();
       default -> Optional.empty();
     };
   }
@@ -150,9 +162,10 @@ final class Call {
     return method.equals("lock") && (boolean) arguments.get(1);
   }
 
-  /** The kernel releases a file for no program. */
+  /** The kernel releases a file, and reads and writes its pages, for no program. */
   boolean canBeKilled() {
     return !method.equals("close")
+        && !method.endsWith("Pages")
         && !method.equals("changeUnderLocks")
         && !causes.contains(Cause.KILLED);
   }

@@ -11,9 +11,11 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +39,9 @@ final class Calls {
 
   /** When the holder of a lock on each file has last finished a call. */
   private final Map<InodeId, Long> usedUnderLock = new HashMap<>();
+
+  /** Why write-backs of each file may have failed. A later fsync reports their errors. */
+  private final Map<InodeId, Set<Cause>> ofWriteBacks = new HashMap<>();
 
   Calls(SimulatedCluster cluster, Faults faults) {
     this.cluster = cluster;
@@ -105,8 +110,17 @@ final class Calls {
     if (locked || call.waitsForLock()) {
       call.inodes.forEach(inode -> usedUnderLock.put(inode, scheduler.now()));
     }
+    if (call.writesBack()) {
+      keepCauses(call);
+    }
     if (call.causes.contains(Cause.KILLED)) {
       boolean unused = Thread.interrupted();
+    }
+  }
+
+  private void keepCauses(Call writeBack) {
+    for (InodeId file : writeBack.inodes) {
+      ofWriteBacks.computeIfAbsent(file, unused -> EnumSet.noneOf(Cause.class)).addAll(writeBack.causes);
     }
   }
 
@@ -118,6 +132,9 @@ final class Calls {
       return failure;
     }
     call.noteCauses(faults.outages);
+    if (call.reportsWriteBacks()) {
+      call.inodes.forEach(inode -> inheritCauses(call, inode));
+    }
     for (Cause cause : call.causes) {
       // Nobody sees the error of a killed program.
       if (cause.errno == failure.errno() || (cause == Cause.KILLED && failure.isOutcomeUnknown())) {
@@ -126,6 +143,14 @@ final class Calls {
     }
     scheduler.story.fail(new AssertionError(describe(call, "fails without a cause"), failure));
     return failure;
+  }
+
+  /** A write-back sets the mark before it returns. */
+  private void inheritCauses(Call sync, InodeId file) {
+    sync.causes.addAll(ofWriteBacks.getOrDefault(file, Set.of()));
+    open.stream()
+        .filter(call -> call.writesBack() && call.inodes.contains(file))
+        .forEach(call -> sync.causes.addAll(call.causes));
   }
 
   private String describe(Call call, String wrong) {
@@ -145,6 +170,7 @@ final class Calls {
   }
 
   private void noteCauses() {
+    open.stream().filter(Call::writesBack).forEach(this::keepCauses);
     open.removeIf(call -> call.node.process().isDead());
     open.forEach(call -> call.noteCauses(faults.outages));
   }

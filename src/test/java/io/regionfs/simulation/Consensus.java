@@ -134,6 +134,11 @@ public final class Consensus {
     layouts.changed(file, before);
   }
 
+  /** Puts a command into the log before it has had a leader. */
+  void inherit(Command command) {
+    append(command);
+  }
+
   /** The commands that are committed so far. */
   public List<Command> log() {
     return List.copyOf(committed);

@@ -34,6 +34,7 @@ record Features(
     VISITS(4),
     QUOTA_OF_FILES(1),
     SHARDS(1),
+    STORES(3),
     APPENDS(6),
     OVERWRITES(4),
     LOCKS(3);
@@ -88,7 +89,7 @@ record Features(
 
   /** Whether programs also use the {@link LockFile}. It would draw faults away from writes. */
   boolean locksRanges() {
-    return (fileLoads().isEmpty() && !isOnly(Load.SHARDS)) || loads.size() > 1;
+    return (fileLoads().isEmpty() && !isOnly(Load.SHARDS) && !isOnly(Load.STORES)) || loads.size() > 1;
   }
 
   boolean isOnly(Load load) {

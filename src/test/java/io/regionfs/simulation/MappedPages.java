@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.locks.Lock;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** Stands for the kernel of a node, with a shared mapping of one open file. */
@@ -40,6 +41,9 @@ final class MappedPages implements FileSystem.ForgetListener {
 
   /** What a write-back throws. */
   @Nullable FsException failure;
+
+  /** Makes the request that writes back the page at an offset. */
+  BiConsumer<Long, Runnable> requests = (start, request) -> request.run();
 
   @SuppressWarnings("MustBeClosedChecker") // closed with the process
   MappedPages(SimulatedCluster cluster, NodeHost.Node node, OpenFile file) {
@@ -78,7 +82,7 @@ final class MappedPages implements FileSystem.ForgetListener {
   private void writeBack(long start, byte[] bytes) {
     if (dirty.remove(start)) {
       Memory.put(buffer.address(), bytes, 0, PAGE);
-      file.writePages(start, buffer, 0, PAGE);
+      requests.accept(start, () -> file.writePages(start, buffer, 0, PAGE));
     }
   }
 

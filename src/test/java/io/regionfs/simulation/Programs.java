@@ -46,7 +46,7 @@ final class Programs {
   private boolean ending;
 
   private record Files(
-      FileTree shared, LimitedTree limited, Jobs jobs, LockFile locks, Shards shards) {}
+      FileTree shared, LimitedTree limited, Jobs jobs, LockFile locks, Shards shards, MappedArrays arrays) {}
 
   private interface Step {
     void take() throws InterruptedException;
@@ -86,6 +86,11 @@ final class Programs {
     for (int i = 0; features.isOnly(Features.Load.SHARDS) && i < onEachNode; i++) {
       Program program = new Program(node);
       repeat(node, () -> made.shards.work(program));
+    }
+    if (features.isOnly(Features.Load.STORES)) {
+      Program copier = new Program(node);
+      repeat(node, () -> made.arrays.work(node));
+      repeat(node, () -> made.arrays.copy(copier));
     }
     if (!features.fileLoads().isEmpty()) {
       useBytes(node, made.shared);
@@ -165,7 +170,8 @@ final class Programs {
                 node, limited, scheduler, cluster.consensus::expiries, features.needsSync()),
             new Jobs(node, make(node, InodeId.ROOT, "/jobs"), scheduler, features.powerLoss()),
             new LockFile(node, make(node, InodeId.ROOT, "/locks"), scheduler, faults),
-            new Shards(cluster, features, faults, node, make(node, InodeId.ROOT, "/shards")));
+            new Shards(cluster, features, faults, node, make(node, InodeId.ROOT, "/shards")),
+ new MappedArrays(cluster, features, faults, node, make(node, InodeId.ROOT, "/arrays")));
     node.calls().sync();
     return made;
   }
@@ -262,6 +268,7 @@ final class Programs {
       start(node, () -> directories.forEach(directory -> directory.readAll(node)));
       start(node, () -> made.limited.check(node));
       start(node, () -> made.shards.readAll(new Program(node)));
+      start(node, () -> made.arrays.copyAll(new Program(node)));
       if (features.loads().contains(Features.Load.JOBS)) {
         start(node, () -> made.jobs.check(node));
       }

@@ -1,6 +1,8 @@
 package io.regionfs.simulation;
 
 import io.regionfs.admin.QuotaMessages;
+import io.regionfs.meta.ClusterVersion;
+import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.model.InodeId;
 import io.regionfs.store.LentMemory;
 import io.regionfs.verbs.lanes.LaneOptions;
@@ -37,6 +39,9 @@ final class Simulation {
     scheduler = cluster.scheduler;
     features = Features.of(scheduler);
     faults = new Faults(cluster);
+    if (scheduler.oneIn(8)) {
+      var unused = new OlderProgram(cluster, faults);
+    }
     cluster.network.delayRepeatedRefusals();
     cluster.consensus.watchLayouts(new ListedCopies(cluster));
     calls = new Calls(cluster, faults);
@@ -128,6 +133,9 @@ final class Simulation {
     programs.check();
     countMemory();
     Consensus consensus = cluster.consensus;
+    cluster.await(
+        () -> consensus.read(Namespace::clusterVersion) == ClusterVersion.LATEST,
+        () -> "the cluster's version does not rise");
     cluster.await(consensus::isSettled, () -> "the replicas have not caught up");
     if (consensus.fingerprints().stream().distinct().count() > 1) {
       scheduler.story.fail("the replicas differ: " + consensus.fingerprints());
