@@ -26,6 +26,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -106,9 +107,8 @@ final class Failover implements AutoCloseable {
     held.all()
         .forEach(
             (inode, backup) -> {
-              if (backup.home().equals(NodeId.NONE)
-                  || held.isCandidate(inode)
-                  || !alive.computeIfAbsent(backup.home(), homes::isAlive)) {
+              if (lacksPrimary(
+                  inode, backup, home -> alive.computeIfAbsent(home, homes::isAlive))) {
                 orphans.add(Map.entry(inode, backup));
               }
             });
@@ -118,6 +118,12 @@ final class Failover implements AutoCloseable {
       logged(() -> checkExpected(inode));
     }
     return !orphans.isEmpty();
+  }
+
+  private boolean lacksPrimary(InodeId inode, Held backup, Predicate<NodeId> isAlive) {
+    return backup.home().equals(NodeId.NONE)
+        || held.isCandidate(inode)
+        || !isAlive.test(backup.home());
   }
 
   /**
@@ -181,6 +187,7 @@ final class Failover implements AutoCloseable {
   void replaceLost(InodeId inode) {
     settlePending(inode);
     checkExpected(inode);
+    findPrimary(inode);
     Held backup = held.all().get(inode);
     if (backup != null && !backup.home().equals(NodeId.NONE)) {
       ask(backup.home(), List.of(inode), Map.of(inode, backup));
@@ -192,6 +199,14 @@ final class Failover implements AutoCloseable {
             .finishNow(backup.number()); // its node may keep it open for long
         replacePrimary(inode, backup, true);
       }
+    }
+  }
+
+  /** As {@link #replaceEnded}, which may be busy with other regions while a program gives up. */
+  private void findPrimary(InodeId inode) {
+    Held backup = held.all().get(inode);
+    if (backup != null && lacksPrimary(inode, backup, homes::isAlive)) {
+      logged(() -> replacePrimary(inode, backup, false));
     }
   }
 

@@ -1,7 +1,7 @@
 package io.regionfs.simulation;
 
-import io.regionfs.metaserver.state.StateView;
 import io.regionfs.fs.FileSystem.Created;
+import io.regionfs.metaserver.state.StateView;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.InodeId;
@@ -23,7 +23,18 @@ import org.jspecify.annotations.Nullable;
 final class Call {
   /** The calls that need a file's bytes. */
   private static final Set<String> ON_BYTES =
-      Set.of("open", "create", "makeFile", "read", "readPages", "write", "writePages", "allocate", "flush", "fsync", "close");
+      Set.of(
+          "open",
+          "create",
+          "makeFile",
+          "read",
+          "readPages",
+          "write",
+          "writePages",
+          "allocate",
+          "flush",
+          "fsync",
+          "close");
 
   /** A write may touch two more pages than its length fills. */
   private static final int EDGE_BYTES = 8192;

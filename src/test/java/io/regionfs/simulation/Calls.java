@@ -120,7 +120,9 @@ final class Calls {
 
   private void keepCauses(Call writeBack) {
     for (InodeId file : writeBack.inodes) {
-      ofWriteBacks.computeIfAbsent(file, unused -> EnumSet.noneOf(Cause.class)).addAll(writeBack.causes);
+      ofWriteBacks
+          .computeIfAbsent(file, unused -> EnumSet.noneOf(Cause.class))
+          .addAll(writeBack.causes);
     }
   }
 

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.proto.Reply;
 import io.regionfs.replication.IncomingReplicas;
 import java.time.Duration;
 import java.util.List;
@@ -101,6 +103,41 @@ class FailOverFaultsTest extends WorstMoments {
       cluster.startAgain(second);
       assertThat(cluster.join(appended)).isTrue();
       assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
+    }
+  }
+
+  /** The backup's new process has not heard from the service whose backup it has. */
+  @Test
+  void aRestartedBackupReplacesAHomeThatIsBackWithoutItsMemory() {
+    NodeHost.Node first = start(2).get(0);
+    NodeHost home = cluster.nodes.get(0);
+    NodeHost backup = cluster.nodes.get(1);
+    InodeId file = makeFile(first, directory(first, "replicas", "2"));
+    try (OpenFile open = open(first, file)) {
+      new Program(first).write(open, 0, 8, 1, false);
+    }
+    cluster.pass(Duration.ofSeconds(5));
+    List<Network.Call> asked =
+        cluster.network.record(call -> call.request().getHome().hasReplaceLost());
+    var unused =
+        cluster.network.intercept(
+            (call, responder, next) -> {
+              if (asked.isEmpty()
+                  && call.from().equals(backup.name)
+                  && call.request().getQuery().getAttributesOf() == file.value()) {
+                responder.reply(Reply.newBuilder().setErrno(Errno.EIO.code()).build());
+              } else {
+                next.handle(call.request(), responder);
+              }
+            });
+    home.kill();
+    home.loseMemory();
+    backup.kill();
+    cluster.startAgain(backup);
+    cluster.startAgain(home);
+
+    try (OpenFile open = home.files().open(file, Program.O_RDONLY, Program.CALLER)) {
+      assertThat(new Program(home.node()).read(open, 0, 8)).containsExactly(1);
     }
   }
 

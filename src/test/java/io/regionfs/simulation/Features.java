@@ -89,7 +89,8 @@ record Features(
 
   /** Whether programs also use the {@link LockFile}. It would draw faults away from writes. */
   boolean locksRanges() {
-    return (fileLoads().isEmpty() && !isOnly(Load.SHARDS) && !isOnly(Load.STORES)) || loads.size() > 1;
+    return (fileLoads().isEmpty() && !isOnly(Load.SHARDS) && !isOnly(Load.STORES))
+        || loads.size() > 1;
   }
 
   boolean isOnly(Load load) {

@@ -46,7 +46,12 @@ final class Programs {
   private boolean ending;
 
   private record Files(
-      FileTree shared, LimitedTree limited, Jobs jobs, LockFile locks, Shards shards, MappedArrays arrays) {}
+      FileTree shared,
+      LimitedTree limited,
+      Jobs jobs,
+      LockFile locks,
+      Shards shards,
+      MappedArrays arrays) {}
 
   private interface Step {
     void take() throws InterruptedException;
@@ -171,7 +176,7 @@ final class Programs {
             new Jobs(node, make(node, InodeId.ROOT, "/jobs"), scheduler, features.powerLoss()),
             new LockFile(node, make(node, InodeId.ROOT, "/locks"), scheduler, faults),
             new Shards(cluster, features, faults, node, make(node, InodeId.ROOT, "/shards")),
- new MappedArrays(cluster, features, faults, node, make(node, InodeId.ROOT, "/arrays")));
+            new MappedArrays(cluster, features, faults, node, make(node, InodeId.ROOT, "/arrays")));
     node.calls().sync();
     return made;
   }

@@ -10,7 +10,8 @@ import java.util.Optional;
 
 /**
  * Knows what has become of each store into one mapped file. No word is stored twice. A copy that
- * finds no mark must have each earlier store, unless a program was told or the store's node is gone.
+ * finds no mark must have each earlier store, unless a program was told or the store's node is
+ * gone.
  */
 final class StoredArray {
   static final int BYTES = 2 * Program.MOST_BYTES;
