@@ -4,6 +4,7 @@ import io.regionfs.data.FanOut;
 import io.regionfs.data.Regions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.AbsentHostException;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
@@ -45,14 +46,25 @@ record ClusterWriteBack(
     }
   }
 
+  /** A host that has lost its lease and is back may still have its mappings. */
   private void writeBackAt(NodeId host) {
-    try {
-      regions.borrow(List.of(), host, true);
-    } catch (FsException e) {
-      if (e.errno() == Errno.EINTR
-          || metadata.nodes().stream().anyMatch(node -> node.id().equals(host) && node.alive())) {
-        throw e;
+    while (true) {
+      try {
+        regions.borrow(List.of(), host, true);
+        return;
+      } catch (FsException e) {
+        if (e.errno() != Errno.EINTR && !isAlive(host)) {
+          return;
+        }
+        if (!(e instanceof AbsentHostException)) {
+          throw e;
+        }
+        metadata.distrustRecentNodes();
       }
     }
+  }
+
+  private boolean isAlive(NodeId host) {
+    return metadata.nodes().stream().anyMatch(node -> node.id().equals(host) && node.alive());
   }
 }

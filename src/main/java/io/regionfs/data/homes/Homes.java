@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.data.AttemptGuard;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.AbsentHostException;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
@@ -277,7 +278,7 @@ public final class Homes implements AutoCloseable {
       Duration waited = Duration.ofNanos(environment.nanos() - since);
       ClusterNode host = metadata.node(home);
       if (!host.alive()) {
-        throw new FsException(Errno.EIO, host.name() + " is not alive", failure);
+        throw new AbsentHostException(host.name(), failure);
       }
       if (limit != null && waited.compareTo(limit) > 0) {
         throw new FsException(Errno.ETIMEDOUT, host.name() + " does not answer", failure);
