@@ -123,6 +123,16 @@ final class Call {
     return method.equals("write") && (boolean) arguments.get(4);
   }
 
+  boolean isForPages() {
+    return method.equals("readPages") || writesBack();
+  }
+
+  /** Whether it waits for a whole write-back, whose pages may each be late. */
+  boolean mayAwaitPagesOf(InodeId file) {
+    return (method.equals("xattr") && names("write_back"))
+        || (method.equals("open") && inodes.contains(file));
+  }
+
   boolean writesBack() {
     return method.equals("writePages");
   }
@@ -132,8 +142,11 @@ final class Call {
   }
 
   private boolean sets(String attribute) {
-    return method.equals("setXattr")
-        && new String((byte[]) arguments.get(1), StandardCharsets.UTF_8)
+    return method.equals("setXattr") && names(attribute);
+  }
+
+  private boolean names(String attribute) {
+    return new String((byte[]) arguments.get(1), StandardCharsets.UTF_8)
             .equals("user.regionfs." + attribute);
   }
 
@@ -176,7 +189,7 @@ final class Call {
   /** The kernel releases a file, and reads and writes its pages, for no program. */
   boolean canBeKilled() {
     return !method.equals("close")
-        && !method.endsWith("Pages")
+        && !isForPages()
         && !method.equals("changeUnderLocks")
         && !causes.contains(Cause.KILLED);
   }

@@ -43,6 +43,9 @@ final class Calls {
   /** Why write-backs of each file may have failed. A later fsync reports their errors. */
   private final Map<InodeId, Set<Cause>> ofWriteBacks = new HashMap<>();
 
+  /** When a kernel has last read or written a page of each file. */
+  private final Map<InodeId, Long> pagedAt = new HashMap<>();
+
   Calls(SimulatedCluster cluster, Faults faults) {
     this.cluster = cluster;
     this.scheduler = cluster.scheduler;
@@ -109,6 +112,9 @@ final class Calls {
     open.remove(call);
     if (locked || call.waitsForLock()) {
       call.inodes.forEach(inode -> usedUnderLock.put(inode, scheduler.now()));
+    }
+    if (call.isForPages()) {
+      call.inodes.forEach(inode -> pagedAt.put(inode, scheduler.now()));
     }
     if (call.writesBack()) {
       keepCauses(call);
@@ -193,6 +199,11 @@ final class Calls {
     if (call.waitsForLock()) {
       for (InodeId inode : call.inodes) {
         from = Math.max(from, usedUnderLock.getOrDefault(inode, 0L));
+      }
+    }
+    for (Map.Entry<InodeId, Long> paged : pagedAt.entrySet()) {
+      if (call.mayAwaitPagesOf(paged.getKey())) {
+        from = Math.max(from, paged.getValue());
       }
     }
     return from + SLACK_NANOS + (call.causes.contains(Cause.COPIES_AWAY) ? FAIL_OVER_NANOS : 0);
