@@ -13,6 +13,7 @@ Writes a ledger to its standard output: 'begin TIME CALL' before each call, and 
 Times are of the monotonic clock, in nanoseconds.
 """
 
+import contextlib
 import errno
 import fcntl
 import hashlib
@@ -25,12 +26,15 @@ import signal
 import struct
 import sys
 import time
+from typing import Callable, Iterator
 
 PAGE = 4096
 BLOCKS = 32
 BLOCK_SPACING = 4 * PAGE
 MOST_NAMES = 100
 MOST_SMALL_FILES = 20
+# The sizes of the files of 'refused'. The last is beyond the quota.
+ARRAY_PAGES = (2, 4, 8, 40)
 TICK_SECONDS = 3
 # Between the words that 'unheld' stores: those of all hosts are in one page.
 WORD_SPACING = 64
@@ -453,6 +457,59 @@ def keep_entry(cache, _):
     return [name, len(content_of(name))]
 
 
+def refused() -> Iterator[None]:
+    """Fills mapped files beyond a quota, and never asks for errors. A file of any host is whole or has a mark."""
+    while True:
+        if random.random() < 0.5:
+            begin("store")
+            child = os.fork()
+            if child == 0:
+                answer(store_array)
+                os._exit(0)
+            status = os.waitpid(child, 0)[1]
+            if status != 0:
+                end("unknown", f"SIGNAL{status}")
+        else:
+            name = f"array-{random.randint(1, hosts)}"
+            begin("copy", name)
+            answer(copy_array, name)
+        yield
+
+
+def answer(action: Callable[..., object], *arguments: str) -> None:
+    try:
+        end("done", action(os.path.join(directory, kind), *arguments))
+    except OSError as error:
+        end("refused" if error.errno == errno.ENOENT else "unknown", name_of(error))
+
+
+def store_array(path: str) -> int:
+    """For a process of its own. It stays within one mount, because stores end with their node."""
+    parent = os.open(path, os.O_DIRECTORY)
+    new, size = f"new-{host}", random.choice(ARRAY_PAGES) * PAGE
+    with contextlib.suppress(FileNotFoundError):
+        os.remove(new, dir_fd=parent)
+    fd = os.open(new, os.O_CREAT | os.O_EXCL | os.O_RDWR, 0o644, dir_fd=parent)
+    os.ftruncate(fd, size)
+    with mmap.mmap(fd, size) as array:
+        for at in range(0, size, PAGE):
+            array[at : at + PAGE] = b"s" * PAGE
+        os.getxattr(parent, "user.regionfs.write_back")
+        os.rename(new, f"array-{host}", src_dir_fd=parent, dst_dir_fd=parent)
+    return size // PAGE
+
+
+def copy_array(path: str, name: str) -> str:
+    with open(os.path.join(path, name), "rb") as file:
+        try:
+            os.getxattr(file.fileno(), "user.regionfs.lost_stores")
+            return "marked"
+        except OSError as error:
+            if error.errno != errno.ENODATA:
+                raise
+        return "whole" if file.read() in [b"s" * pages * PAGE for pages in ARRAY_PAGES] else "wrong"
+
+
 def small():
     """Makes small files and removes some, in directories that only this host uses. A file repeats its name."""
     made, number = [], 0
@@ -523,6 +580,7 @@ KINDS = {
     "unheld": unheld,
     "fill": fill,
     "evict": evict,
+    "refused": refused,
     "small": small,
 }
 start_signals()

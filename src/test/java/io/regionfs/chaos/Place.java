@@ -29,9 +29,10 @@ enum Place {
     return switch (this) {
       case COPIED ->
           List.copyOf(
-              EnumSet.complementOf(EnumSet.of(Work.ATOMIC, Work.ORIGIN, Work.FILL, Work.EVICT)));
+              EnumSet.complementOf(
+                  EnumSet.of(Work.ATOMIC, Work.ORIGIN, Work.FILL, Work.EVICT, Work.REFUSED)));
       case PLAIN -> List.copyOf(EnumSet.range(Work.APPEND, Work.CACHED));
-      case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL, Work.EVICT);
+      case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL, Work.EVICT, Work.REFUSED);
       case STRIPED, BOTH -> List.of(Work.APPEND, Work.BLOCKS);
     };
   }

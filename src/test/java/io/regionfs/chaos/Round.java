@@ -176,6 +176,9 @@ final class Round {
     if (job.work() == Work.FILL) {
       limit(job.in(top(1)), QuotaCheck.MOST_PAGES * QuotaCheck.PAGE_BYTES, QuotaCheck.MOST_FILES);
     }
+    if (job.work() == Work.REFUSED) {
+      limit(job.in(top(1)), QuotaCheck.MOST_PAGES * QuotaCheck.PAGE_BYTES, 100);
+    }
     if (job.work() == Work.EVICT) {
       Path cache = ProgramUser.give(Files.createDirectory(job.in(top(1)).resolve("cache")));
       ProgramUser.give(Files.createDirectory(cache.resolveSibling("kept")));
@@ -209,7 +212,8 @@ final class Round {
   }
 
   private static boolean isSpread(Job job) {
-    return job.place() == Place.STRIPED || job.work() == Work.FILL || job.work() == Work.EVICT;
+    return job.place() == Place.STRIPED
+        || Set.of(Work.FILL, Work.EVICT, Work.REFUSED).contains(job.work());
   }
 
   private List<Path> withHome(int host, List<Path> paths)
@@ -281,7 +285,7 @@ final class Round {
   /** A lost file gives EIO, and never other bytes than were written. */
   private void checkLost(Job job, PowerLoss loss) throws IOException, InterruptedException {
     List<Call> calls = loss.ofLostFile(crew.calls(job));
-    if (job.work() == Work.EVICT) {
+    if (job.work() == Work.EVICT || job.work() == Work.REFUSED) {
       report.checked(job, calls, job.work().check().findings(calls));
       return;
     }

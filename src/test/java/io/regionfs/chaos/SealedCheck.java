@@ -3,8 +3,8 @@ package io.regionfs.chaos;
 import java.util.List;
 
 /**
- * The programs of sealed.py and persisted.py know the bytes of each file, and say what is wrong
- * themselves.
+ * The programs of sealed.py, persisted.py and {@link Work#REFUSED} know the bytes of each file, and
+ * say what is wrong themselves.
  */
 final class SealedCheck implements Check {
   @Override

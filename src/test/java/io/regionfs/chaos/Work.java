@@ -20,6 +20,7 @@ enum Work {
   CACHED("reads and changes of files that hosts cache"),
   FILL("files made and removed at the limit of a quota"),
   EVICT("files made, read and moved out in a full directory that evicts"),
+  REFUSED("mapped files filled beyond a quota, and found whole or marked"),
   SMALL("small files with copies made and removed in delegated directories"),
   PERSISTED("checkpoints rotated, and generations of them verified");
 
@@ -45,7 +46,7 @@ enum Work {
       case NAMES -> new NameCheck();
       case REGISTERS -> new RegisterCheck();
       case COUNTER, MAPPED, ATOMIC -> new CounterCheck();
-      case SEALED, PERSISTED -> new SealedCheck();
+      case SEALED, PERSISTED, REFUSED -> new SealedCheck();
       case CACHED -> new CachedCheck();
       case ORIGIN -> new OriginCheck();
       case FILL -> new QuotaCheck();
@@ -56,7 +57,8 @@ enum Work {
 
   /** Whether its programs use a directory and not a file. */
   boolean usesDirectory() {
-    return EnumSet.of(NAMES, REGISTERS, ORIGIN, SEALED, CACHED, FILL, EVICT, SMALL, PERSISTED)
+    return EnumSet.of(
+            NAMES, REGISTERS, ORIGIN, SEALED, CACHED, FILL, EVICT, REFUSED, SMALL, PERSISTED)
         .contains(this);
   }
 
@@ -80,7 +82,7 @@ enum Work {
   /** Prints what {@link #check} compares with what the programs were told. */
   List<String> command(Path path) {
     return switch (this) {
-      case NAMES, SEALED, CACHED, PERSISTED -> List.of("ls", path.toString());
+      case NAMES, SEALED, CACHED, PERSISTED, REFUSED -> List.of("ls", path.toString());
       case REGISTERS ->
           List.of("sh", "-c", "find \"$0\" -type l -printf '%P %l\\n' | sort", path.toString());
       case FILL, EVICT ->

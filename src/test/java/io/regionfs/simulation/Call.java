@@ -147,7 +147,7 @@ final class Call {
 
   private boolean names(String attribute) {
     return new String((byte[]) arguments.get(1), StandardCharsets.UTF_8)
-            .equals("user.regionfs." + attribute);
+        .equals("user.regionfs." + attribute);
   }
 
   private boolean needsBytes() {
