@@ -116,7 +116,7 @@ final class Call {
     long age = ClockDrift.atMost(ClockDrift.atMost(now - begin));
     return cluster.nodes.stream()
         .filter(host -> homes.contains(host.id()))
-        .anyMatch(host -> ClockDrift.atLeast(now - host.process().startedAt) < age);
+        .anyMatch(host -> ClockDrift.atLeast(now - host.restartedAt()) < age);
   }
 
   private boolean appends() {

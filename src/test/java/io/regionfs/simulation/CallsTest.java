@@ -64,6 +64,33 @@ class CallsTest extends WorstMoments {
     }
   }
 
+  /** The clocks cannot show that the append began after the restart of its file's next home. */
+  @Test
+  void soMayAnAppendThatMeetsAFailOverJustAfterASlowStart() {
+    NodeHost home = cluster.add(AMPLE_BYTES, "dirsync");
+    InodeId log = makeFile(home.node(), directory(home.node(), "replicas", "2"));
+    NodeHost backup = cluster.host(cluster.consensus.layoutOf(log).part(0).inSync().get(0));
+    Program writer = new Program(start(1).get(0));
+    Outages outages = new Outages(cluster);
+    try (OpenFile open = open(writer.node, log)) {
+      writer.write(open, 0, 8, 1, true);
+      backup.kill();
+      Runnable join = cluster.network.hold(call -> call.request().getMembership().hasJoin());
+      backup.start();
+      cluster.pass(Duration.ofSeconds(3));
+      join.run();
+      cluster.await(backup::isUp, () -> "the backup does not start");
+      var unused = cluster.network.isolate(home.name);
+      Call append = new Call(cluster, writer.node, "write", List.of(0L, "", 0, 8, true, log), 0);
+      append.noteCauses(outages);
+
+      assertThatThrownBy(() -> writer.write(open, 0, 8, 2, true))
+          .hasMessageContaining("not known whether the bytes were appended");
+      append.noteCauses(outages);
+      assertThat(append.causes).containsExactly(Cause.APPEND_IN_DOUBT);
+    }
+  }
+
   @ParameterizedTest
   @EnumSource(names = {"EIO", "ENOSPC", "EDQUOT", "EINTR"})
   void noOtherCallMay(Errno errno) {

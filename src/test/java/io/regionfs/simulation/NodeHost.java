@@ -72,6 +72,7 @@ public final class NodeHost extends Host {
   private final @Nullable SimulatedDisk disk;
   private int boots;
   private boolean hasStarted;
+  private long recoveredAt;
 
   NodeHost(SimulatedCluster cluster, int number, long memoryBytes, MountFlags flags) {
     super(cluster.scheduler, "node" + number, 8000 + 2 * number);
@@ -126,6 +127,11 @@ public final class NodeHost extends Host {
   /** {@link NodeId#NONE} before it has joined. Others can use it from then on, before it is up. */
   public NodeId id() {
     return id;
+  }
+
+  /** A restart lasts until the process has taken the regions over, which follows its join. */
+  long restartedAt() {
+    return Math.max(process().startedAt, recoveredAt);
   }
 
   /** A new one after each loss of power. */
@@ -208,6 +214,7 @@ public final class NodeHost extends Host {
                 isNew,
                 disk == null ? null : disk.storeOf(started)));
     LentMemory lent = core.openMemory(records, base());
+    recoveredAt = scheduler.now();
     core.openHome();
     core.openFiles(false);
     core.openCaches(Path.of("/"), ClusterSecret.none(), cluster.bucket.clientsOf(started));
