@@ -1,5 +1,6 @@
 package io.regionfs.archive;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
@@ -24,10 +25,14 @@ public final class LostStores {
 
   private LostStores() {}
 
-  /** Returns when each earlier store, on any host, is in its file or has marked it. */
-  public static void writeBackAll(int directory) throws IOException {
+  /**
+   * Returns true when each earlier store, on any host, is in its file or has marked it. False:
+   * files that are open for writing may lack stores, because the cluster is being upgraded.
+   */
+  @CanIgnoreReturnValue
+  public static boolean writeBackAll(int directory) throws IOException {
     try {
-      var unused = FilesAt.xattr(directory, ".", WRITE_BACK);
+      return FilesAt.xattr(directory, ".", WRITE_BACK) != null;
     } catch (SystemCallException e) {
       throw new IOException(
           "not all hosts have written their mappings back (%s): see 'regionfs status'"

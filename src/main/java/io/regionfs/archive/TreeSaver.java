@@ -36,6 +36,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class TreeSaver implements AutoCloseable {
   private static final String SOCKET = "it is a socket, which only its program can make again";
+  private static final String MAY_LACK_STORES =
+      "it is open for writing, and may lack stores into its mappings: close it, or finish the"
+          + " upgrade that 'regionfs status' shows";
 
   private static final Logger LOG = LoggerFactory.getLogger(TreeSaver.class);
   private static final int READERS = 16;
@@ -52,6 +55,7 @@ public final class TreeSaver implements AutoCloseable {
 
   private final int root;
   private final boolean isInCache;
+  private final boolean areStoresWrittenBack;
   private final boolean expectsLostStores;
   private final Progress progress;
   private final ExecutorService readers =
@@ -88,7 +92,7 @@ public final class TreeSaver implements AutoCloseable {
     this.progress = progress;
     this.isInCache = Caches.isInCache(root);
     try {
-      LostStores.writeBackAll(root);
+      this.areStoresWrittenBack = LostStores.writeBackAll(root);
       this.expectsLostStores = LostStores.mayExist(root);
     } catch (IOException e) {
       LibC.INSTANCE.close(root);
@@ -248,10 +252,13 @@ public final class TreeSaver implements AutoCloseable {
   }
 
   /** Why the archive may not have the file as it was at one moment; null: it has. */
-  private static @Nullable String change(Start read, CRC32C written) {
+  private @Nullable String change(Start read, CRC32C written) {
     String change = read.file.change();
     if (change != null || read.version == null) {
       return change;
+    }
+    if (read.version.isEmpty() && !areStoresWrittenBack) {
+      return MAY_LACK_STORES;
     }
     try {
       boolean isSame =

@@ -4,6 +4,7 @@ import io.regionfs.data.FanOut;
 import io.regionfs.data.Regions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
+import io.regionfs.meta.VersionGate;
 import io.regionfs.model.AbsentHostException;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -22,7 +23,7 @@ record ClusterWriteBack(
     Environment environment, Metadata metadata, Regions regions, NodeId self, MappedStores here)
     implements Runnable {
 
-  /** Waits for a silent host until its lease has ended. EINTR. */
+  /** Waits for a silent host until its lease has ended. EINTR. During an upgrade EOPNOTSUPP, after the new hosts have written back. */
   @Override
   public void run() {
     List<Runnable> calls = new ArrayList<>(List.of(this::writeBackHere));
@@ -32,6 +33,7 @@ record ClusterWriteBack(
       }
     }
     FanOut.run(environment, calls);
+    metadata.requireVersionFor(VersionGate.WRITE_BACK);
   }
 
   private void writeBackHere() {

@@ -140,6 +140,7 @@ public interface Metadata extends AutoCloseable {
   /**
    * As {@link #list}, but of a cache's entries only those that programs have made, and the
    * directories that have such entries at any depth. A page fits into an extended attribute.
+   * EOPNOTSUPP during an upgrade.
    */
   DirectoryPage listNew(InodeId directory, long afterCookie);
 
@@ -279,6 +280,9 @@ public interface Metadata extends AutoCloseable {
   byte[] xattr(InodeId inode, byte[] name);
 
   List<byte[]> xattrNames(InodeId inode);
+
+  /** As {@link VersionGate#require}, for this cluster. */
+  void requireVersionFor(String feature);
 
   /** False if the service knows that no file has {@link #LOST_STORES}. */
   boolean mayHaveLostStores();

@@ -5,25 +5,31 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.proto.Operation;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Keeps out of the log what a replica or node of the previous release would not understand, until
- * the {@link ClusterVersion} has risen. A feature has a row here instead of a branch of its own.
+ * Holds back what a replica or node of the previous release would not understand, until the {@link
+ * ClusterVersion} has risen. A feature has a row here instead of a branch of its own.
  *
- * <p>Each command passes the gate at its node, because the leader may be the older one, and again
- * at the leader. A cluster of the latest version pays only for one comparison.
+ * <p>Each command and query passes the gate at its node, because the leader may be the older one. A
+ * command passes it again at the leader. A cluster of the latest version pays only for one comparison.
  */
 public final class VersionGate {
-  /** What this release has added to the log. The next release deletes these rows. */
+  /** The name of the row for the promise that all hosts have written their mappings back. */
+  public static final String WRITE_BACK = "write_back";
+
+  /** What this release has added. The next release deletes these rows. */
   static final List<Row> TABLE =
       List.of(
           new Row(10, "Operation.raise_version", Until.PASSED, "the version of the cluster"),
-          new Row(10, "AddNode.release", Until.PASSED, "the release of a node"));
+          new Row(10, "AddNode.release", Until.PASSED, "the release of a node"),
+          new Row(10, "CacheEntry.identity", Until.UNUSED, "the identity of an origin's file"),
+          new Row(10, "CacheOptions.immutable", Until.REFUSED, "an immutable cache"),
+          new Row(10, "ListQuery.only_new", Until.REFUSED, "a copy of a cache's new files"),
+          new Row(10, WRITE_BACK, Until.REFUSED, "a write-back on all hosts"));
 
   /** The last {@link Revision} that the previous release knows. */
   private static final int PREVIOUS_REVISION = Revision.VERSIONS_DATA;
@@ -32,7 +38,7 @@ public final class VersionGate {
 
   private final Map<String, Row> rows;
 
-  /** What becomes of a command with the addition while the cluster's version is lower. */
+  /** What becomes of a call with the addition while the cluster's version is lower. */
   enum Until {
     /** It fails with EOPNOTSUPP. */
     REFUSED,
@@ -43,7 +49,7 @@ public final class VersionGate {
   }
 
   /**
-   * @param name "Message.field" or "Enum.VALUE", as in regionfs.proto
+   * @param name "Message.field" or "Enum.VALUE", as in regionfs.proto, or a name for {@link #require}
    * @param feature what a user would call it
    */
   record Row(int version, String name, Until until, String feature) {}
@@ -56,12 +62,21 @@ public final class VersionGate {
   }
 
   /**
-   * Returns the operation as a cluster of this version may log it.
+   * Returns a command or query as a cluster of this version may get it.
    *
    * @throws FsException EOPNOTSUPP if it has to wait for a higher version
    */
-  public static Operation pass(Operation operation, int version) {
-    return version >= ClusterVersion.LATEST ? operation : GATE.filter(operation, version);
+  public static <M extends Message> M pass(M message, int version) {
+    return version >= ClusterVersion.LATEST ? message : GATE.filter(message, version);
+  }
+
+  /**
+   * For a feature that needs all nodes, but no field of a command or query.
+   *
+   * @throws FsException EOPNOTSUPP if it has to wait for a higher version
+   */
+  public static void require(String name, int version) {
+    boolean unused = GATE.isUnused("regionfs." + name, version);
   }
 
   /** The latest {@link Revision} by which a cluster of this version may apply commands. */
@@ -69,8 +84,9 @@ public final class VersionGate {
     return version >= ClusterVersion.LATEST ? Revision.LATEST : PREVIOUS_REVISION;
   }
 
-  Operation filter(Operation operation, int version) {
-    return rows.isEmpty() ? operation : (Operation) filtered(operation, version);
+  @SuppressWarnings("unchecked") // a builder makes a message of its own type
+  <M extends Message> M filter(M message, int version) {
+    return rows.isEmpty() ? message : (M) filtered(message, version);
   }
 
   private Message filtered(Message message, int version) {

@@ -42,8 +42,8 @@ record ChangedFile(
     Print own = before == null ? null : printAt(now, file.version().size());
     return before != null
         && own != null
-        && before.equals(printAt(now, before.size()))
-        && own.equals(prints.remember(file.inode(), own));
+        && before.matches(printAt(now, before.size()))
+        && prints.remember(file.inode(), own).matches(own);
   }
 
   /** As {@link io.regionfs.data.Origins#readTolerantly}. Returns false if the bytes may differ. */
@@ -59,7 +59,7 @@ record ChangedFile(
         return false;
       }
       FileStat after = stat();
-      boolean same = mayHaveOldBytes(after) && before.equals(printAt(after, before.size()));
+      boolean same = mayHaveOldBytes(after) && before.matches(printAt(after, before.size()));
       if (same) {
         sink.accept(bytes, length);
       }
@@ -86,7 +86,7 @@ record ChangedFile(
     if (sample.isEmpty()) {
       return null;
     }
-    long inode = identities.ofInode(descriptor, now, identities.of(descriptor, "", now));
-    return new Print(inode, size, sample.getAsLong());
+    long marks = identities.ofInode(descriptor, now, identities.of(descriptor, "", now));
+    return new Print(now.inode(), marks, size, sample.getAsLong());
   }
 }

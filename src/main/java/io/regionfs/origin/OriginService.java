@@ -256,6 +256,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     OriginFingerprint.Builder found =
         OriginFingerprint.newBuilder()
             .setInodeNumber(print.inodeNumber())
+            .setInodeMarks(print.inodeMarks())
             .setSize(print.size())
             .setSample(print.sample());
     return Reply.newBuilder().setValue(found.build().toByteString()).build();

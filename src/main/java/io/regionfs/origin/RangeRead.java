@@ -105,7 +105,7 @@ final class RangeRead implements AutoCloseable {
     if (prints && ends.isPresent()) {
       print =
           new Fingerprints.Print(
-              identities.ofInode(file, before, identity), version.size(), ends.getAsLong());
+              before.inode(), identities.ofInode(file, before, identity), version.size(), ends.getAsLong());
     }
     return true;
   }

@@ -2,13 +2,13 @@ package io.regionfs.posix;
 
 import java.io.IOException;
 
-/** A system call failed. The message is that of the C library. */
+/** A system call failed. The message is that of the C library, or explains it. */
 public final class SystemCallException extends IOException {
   private static final long serialVersionUID = 1;
 
   private final int errno;
 
-  SystemCallException(int errno, String message) {
+  public SystemCallException(int errno, String message) {
     super(message);
     this.errno = errno;
   }

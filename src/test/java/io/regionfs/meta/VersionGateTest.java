@@ -15,6 +15,7 @@ import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.Query;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +28,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 class VersionGateTest {
-  /** What the log of the last release can have. {@code -Dregionfs.api.release=true} renews it. */
+  /** What the log and the queries of the last release can have. {@code -Dregionfs.api.release=true} renews it. */
   private static final Path RELEASED = Path.of("src/test/resources/io/regionfs/logged-fields.txt");
 
   private static final int OLD = ClusterVersion.PREVIOUS;
@@ -42,7 +43,7 @@ class VersionGateTest {
               new Row(NEW, "FileType.FILE_TYPE_FIFO", Until.REFUSED, "a FIFO")));
 
   @Test
-  void eachLoggedFieldThatTheLastReleaseLacksHasARow() throws IOException {
+  void eachFieldThatTheLastReleaseLacksHasARow() throws IOException {
     Set<String> logged = loggedFields();
     if (Boolean.getBoolean("regionfs.api.release")) {
       Files.write(RELEASED, logged);
@@ -58,7 +59,7 @@ class VersionGateTest {
         .filteredOn(name -> !released.contains(name) && oldTypes.contains(typeOf(name)))
         .as("An older replica ignores these and diverges: give each a row in VersionGate.TABLE")
         .isSubsetOf(rows);
-    assertThat(logged).as("Rows name logged fields").containsAll(rows);
+    assertThat(rows).filteredOn(row -> row.contains(".")).as("Rows name fields").isSubsetOf(logged);
     assertThat(logged).as("Stored logs have these").containsAll(released);
   }
 
@@ -69,6 +70,7 @@ class VersionGateTest {
   private static Set<String> loggedFields() {
     Set<String> names = new TreeSet<>();
     collect(Batch.getDescriptor(), names);
+    collect(Query.getDescriptor(), names);
     return names;
   }
 
@@ -84,6 +86,20 @@ class VersionGateTest {
         field.getEnumType().getValues().forEach(value -> names.add(type + "." + value.getName()));
       }
     }
+  }
+
+  @Test
+  void queriesAndFeaturesWithoutAFieldWaitToo() {
+    Query.Builder query = Query.newBuilder();
+    query.getListBuilder().setDirectory(2);
+    assertThat(VersionGate.pass(query.build(), OLD)).isEqualTo(query.build());
+    query.getListBuilder().setOnlyNew(true);
+
+    assertThatThrownBy(() -> VersionGate.pass(query.build(), OLD)).hasMessageContaining("needs");
+    assertThatThrownBy(() -> VersionGate.require(VersionGate.WRITE_BACK, OLD))
+        .hasMessageContaining("needs");
+    assertThat(VersionGate.pass(query.build(), NEW)).isEqualTo(query.build());
+    VersionGate.require(VersionGate.WRITE_BACK, NEW);
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.regionfs.meta.client;
 
+import com.google.protobuf.Message;
 import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Messages;
@@ -31,6 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.IntConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -113,20 +115,26 @@ final class LeaderCalls implements AutoCloseable {
     return clusterVersion.get();
   }
 
-  /** Passes an operation through the {@link VersionGate}. Throws FsException if that refuses it. */
-  void gate(Operation.Builder operation) {
-    if (clusterVersion.get() >= ClusterVersion.LATEST) {
-      return;
+  /** Passes a call through the {@link VersionGate}. Throws FsException if that refuses it. */
+  void gate(Message.Builder call) {
+    if (clusterVersion.get() < ClusterVersion.LATEST) {
+      Message asked = call.build();
+      atPresentVersion(
+          version -> {
+            Message passed = VersionGate.pass(asked, version);
+            call.clear().mergeFrom(passed);
+          });
     }
-    Operation asked = operation.build();
-    Operation passed;
+  }
+
+  /** Believes a refusal of the gate only after the leader has named the version again. */
+  void atPresentVersion(IntConsumer gate) {
     try {
-      passed = VersionGate.pass(asked, clusterVersion.get());
+      gate.accept(clusterVersion.get());
     } catch (FsException refusal) {
-      ask(Request.newBuilder().setPing(Ping.getDefaultInstance())); // brings the present version
-      passed = VersionGate.pass(asked, clusterVersion.get());
+      ask(Request.newBuilder().setPing(Ping.getDefaultInstance()));
+      gate.accept(clusterVersion.get());
     }
-    operation.clear().mergeFrom(passed);
   }
 
   AbandonedCommands abandoned() {
@@ -170,6 +178,9 @@ final class LeaderCalls implements AutoCloseable {
 
   /** As {@link #ask}, but returns a refusal instead of throwing. */
   Reply answer(Request.Builder request) {
+    if (request.hasQuery()) {
+      gate(request.getQueryBuilder());
+    }
     try {
       return repeat(asked(request), new Attempts(environment.nanos()));
     } catch (InterruptedException e) {

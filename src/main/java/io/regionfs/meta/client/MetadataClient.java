@@ -10,6 +10,7 @@ import io.regionfs.meta.Holding;
 import io.regionfs.meta.Lock;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
+import io.regionfs.meta.VersionGate;
 import io.regionfs.meta.NewInode;
 import io.regionfs.meta.QuotaLimits;
 import io.regionfs.meta.QuotaReport;
@@ -512,6 +513,11 @@ public final class MetadataClient implements Metadata {
         report.getLocks(),
         report.getClusterVersion(),
         report.getHeldBackByList());
+  }
+
+  @Override
+  public void requireVersionFor(String feature) {
+    calls.atPresentVersion(version -> VersionGate.require(feature, version));
   }
 
   /** As the leader has last named it: see {@link io.regionfs.meta.ClusterVersion}. */
