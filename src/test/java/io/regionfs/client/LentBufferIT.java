@@ -12,12 +12,15 @@ import java.io.RandomAccessFile;
 import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.MappedByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystem;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.UserDefinedFileAttributeView;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -49,6 +52,7 @@ class LentBufferIT {
         Path path = files.getPath("/memory");
         try (Closeable lent = Region.lend(path, memory)) {
           used(file, path, memory);
+          mapped(file, memory);
           mounts.regionfs("quota", "check", mnt).succeeded();
           assertThatThrownBy(() -> Region.lend(path, memory).close())
               .isInstanceOf(FileAlreadyExistsException.class);
@@ -63,6 +67,32 @@ class LentBufferIT {
       assertThat(file).as("the program has left").doesNotExist();
       mounts.end(mnt);
     }
+  }
+
+  /** The program and a mapping store into alternate words of one page. */
+  private static void mapped(Path file, ByteBuffer memory) throws IOException {
+    int page = 2 << 20;
+    try (FileChannel open =
+        FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+      MappedByteBuffer mapping = open.map(FileChannel.MapMode.READ_WRITE, page, 4096);
+      for (int i = 0; i < 4096; i += 16) {
+        mapping.putLong(i, -1);
+        memory.putLong(page + i + 8, -1);
+      }
+      mapping.force();
+      assertThat(memory.slice(page, 4096)).as("both stores").isEqualTo(filled((byte) -1));
+
+      memory.put(page, filled((byte) 5).array());
+      Files.getFileAttributeView(file, UserDefinedFileAttributeView.class)
+          .write("regionfs.refresh", ByteBuffer.allocate(1));
+      assertThat(mapping).as("after a refresh").isEqualTo(filled((byte) 5));
+    }
+  }
+
+  private static ByteBuffer filled(byte value) {
+    byte[] bytes = new byte[4096];
+    Arrays.fill(bytes, value);
+    return ByteBuffer.wrap(bytes);
   }
 
   private static void used(Path file, Path path, ByteBuffer memory) throws IOException {

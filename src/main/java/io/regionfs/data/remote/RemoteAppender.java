@@ -100,9 +100,9 @@ final class RemoteAppender {
       }
       if (query.inherited()) {
         throw new FsException(
-            Errno.EIO, "the home is too old to tell whether an append was made", e);
+            Errno.EIO, "a program that lends its memory cannot tell whether an append was made", e);
       }
-      return -1; // such a home recognises the id when the append is repeated
+      return -1; // the memory of a program never grows
     }
   }
 

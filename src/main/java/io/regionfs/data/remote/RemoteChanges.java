@@ -2,6 +2,8 @@ package io.regionfs.data.remote;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.data.Changes;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
 import io.regionfs.proto.AskDigests;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
@@ -19,7 +21,7 @@ final class RemoteChanges {
     HomeReply reply =
         region.untilAnswered(
             HomeCall.newBuilder().setStat(Ping.getDefaultInstance()).setChangesSince(version));
-    if (!reply.getLogsAllWrites() || reply.getVersion() == 0) {
+    if (reply.getVersion() == 0) {
       return Changes.UNKNOWN;
     }
     return new Changes(
@@ -34,9 +36,18 @@ final class RemoteChanges {
             .setOffset(offset)
             .setPageBytes(pageBytes)
             .setPages(ByteString.copyFrom(pages.toByteArray()));
-    HomeReply reply =
-        region.untilAnswered(
-            HomeCall.newBuilder().setDigests(ask), (long) pages.cardinality() * pageBytes);
+    HomeReply reply;
+    try {
+      reply =
+          region.untilAnswered(
+              HomeCall.newBuilder().setDigests(ask), (long) pages.cardinality() * pageBytes);
+    } catch (FsException e) {
+      // A program that lends its memory makes none, and takes the call for a change.
+      if (e.errno() == Errno.EOPNOTSUPP || e.errno() == Errno.EROFS) {
+        return Optional.empty();
+      }
+      throw e;
+    }
     long[] digests = new long[pages.length()];
     int page = pages.nextSetBit(0);
     for (int i = 0; i < reply.getDigestsCount() && page >= 0; i++) {

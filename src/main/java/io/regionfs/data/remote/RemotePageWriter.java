@@ -25,17 +25,17 @@ final class RemotePageWriter {
   }
 
   /** Whether the home has to apply a mask to some of these pages. */
-  static boolean needsMask(long offset, ChangedBytes changed) {
+  static boolean needsMask(RemoteRegionState region, long offset, ChangedBytes changed) {
     return changed.hasGaps()
-        && changed.stretches(offset).stream().anyMatch(one -> isScattered(offset, one));
+        && changed.stretches(offset).stream().anyMatch(one -> isScattered(region, offset, one));
   }
 
-  private static boolean isScattered(long offset, ChangedBytes stretch) {
+  private static boolean isScattered(RemoteRegionState region, long offset, ChangedBytes stretch) {
     long pages =
         (offset + stretch.last() - 1) / KernelPage.BYTES
             - (offset + stretch.first()) / KernelPage.BYTES
             + 1;
-    return stretch.hasMoreRunsThan(pages);
+    return region.takesMasks() && stretch.hasMoreRunsThan(pages);
   }
 
   /**
@@ -73,7 +73,7 @@ final class RemotePageWriter {
     }
     List<ChangedBytes> stretches = changed.stretches(offset);
     if (transfer.region().isWrittenByHome()
-        || (stretches.size() == 1 && isScattered(offset, changed))) {
+        || (stretches.size() == 1 && isScattered(transfer.region(), offset, changed))) {
       ForwardedWriter.overwrite(transfer, offset, changed, local);
       return word;
     }
@@ -86,7 +86,7 @@ final class RemotePageWriter {
     transfer.clear();
     List<ChangedBytes> scattered = new ArrayList<>();
     for (ChangedBytes stretch : stretches) {
-      if (isScattered(offset, stretch)) {
+      if (isScattered(transfer.region(), offset, stretch)) {
         scattered.add(stretch);
       } else {
         addRuns(transfer, map, offset, stretch.within(0, (int) (end - offset)), local);

@@ -309,7 +309,7 @@ final class RemoteRegion implements Region {
     // The primary passes a mask on to the backups, so it needs no lease.
     if (known != null
         && known.isWrittenByHome()
-        && !RemotePageWriter.needsMask(offset, changed)
+        && !RemotePageWriter.needsMask(known, offset, changed)
         && tryWriteByLease(
             offset, 0, place -> place.overwrite(offset, source, position, changed))) {
       return;

@@ -24,6 +24,7 @@ final class RemoteRegionState {
   private final int slotKey;
   private final boolean sizeSwappedByCall;
   private final long region;
+  private final boolean takesMasks;
   private volatile ExposureMap exposures = ExposureMap.EMPTY;
 
   /** The {@link io.regionfs.data.homes.KnownRound} of the exposures. It is written after them. */
@@ -46,6 +47,7 @@ final class RemoteRegionState {
     this.slotAddress = attached.getSlotAddress();
     this.slotKey = attached.getSlotKey();
     this.region = attached.getRegion();
+    this.takesMasks = attached.getTakesMasks();
     this.mayNeedCards = attached.getHasCards();
     this.sizeSwappedByCall = attached.getSizeSwap() != SizeSwap.SIZE_SWAP_ONE_SIDED;
   }
@@ -187,5 +189,10 @@ final class RemoteRegionState {
   void onCards(@Nullable Cards told) {
     cards = told;
     mayNeedCards = false; // last, so that a writer who reads this first finds the cards
+  }
+
+  /** Whether the home applies masks, which a program that lends its memory does not. */
+  boolean takesMasks() {
+    return takesMasks;
   }
 }

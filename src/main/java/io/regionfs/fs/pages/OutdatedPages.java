@@ -104,7 +104,7 @@ final class OutdatedPages {
       return;
     }
     long[] atHome =
-        region.digests(window, PAGE, recorded).orElseGet(() -> digestsOfOldHome(window, recorded));
+        region.digests(window, PAGE, recorded).orElseGet(() -> digestsMadeHere(window, recorded));
     for (int i = recorded.nextSetBit(0); i >= 0; i = recorded.nextSetBit(i + 1)) {
       long start = window + (long) i * PAGE;
       boolean same = kept[i] != PageDigest.NONE && kept[i] == atHome[i];
@@ -112,8 +112,8 @@ final class OutdatedPages {
     }
   }
 
-  /** From a home of 0.7.0, pages with twins are fetched, and the others count as changed. */
-  private long[] digestsOfOldHome(long offset, BitSet wanted) {
+  /** From a program's memory, pages with twins are fetched, and the others count as changed. */
+  private long[] digestsMadeHere(long offset, BitSet wanted) {
     if (!pages.isWritable()) {
       return new long[wanted.length()];
     }
