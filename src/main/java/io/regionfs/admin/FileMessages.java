@@ -20,8 +20,7 @@ public final class FileMessages {
    * @param after where the listing of the first directory goes on
    * @param paths of the directories, as {@link ControlClient#pathInMount}; only a public socket
    *     needs them
-   * @param skipsBlocked whether the caller reads {@link Listing#blocked}. An older one would take
-   *     the listing as complete, so its request fails instead
+   * @param skipsBlocked always true. Only a node of 0.9.0 still reads it
    */
   public record ListDirectories(
       List<Long> directories, long after, List<String> paths, boolean skipsBlocked)

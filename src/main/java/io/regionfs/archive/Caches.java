@@ -79,7 +79,10 @@ public final class Caches {
     return new Listing(FilesAt.list(descriptor), false);
   }
 
-  /** The metadata service knows the new names, so the origin's are not listed. EOPNOTSUPP during an upgrade. */
+  /**
+   * The metadata service knows the new names, so the origin's are not listed. EOPNOTSUPP during an
+   * upgrade.
+   */
   public static Listing list(int descriptor) throws SystemCallException {
     if (FilesAt.xattr(descriptor, "regionfs.origin") == null) {
       return listAll(descriptor);

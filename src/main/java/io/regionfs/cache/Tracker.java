@@ -23,10 +23,7 @@ import org.jspecify.annotations.Nullable;
  * and no host waits for one that waits for it. Safe for use by many threads.
  */
 final class Tracker {
-  /**
-   * How long a session lasts without a call, and a copy that no session covers. Hosts up to 0.6.0
-   * have no sessions.
-   */
+  /** How long a session lasts without a call, and a copy that no session covers. */
   static final Duration MEMORY = Duration.ofMinutes(5);
 
   private static final int MOST_NAMED = 64;

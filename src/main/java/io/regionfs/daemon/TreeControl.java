@@ -78,7 +78,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
           denied.add(done);
         }
       } catch (AbsentHolderException e) {
-        blocked.add(skip(request, done, ByteString.EMPTY, e));
+        blocked.add(skip(done, ByteString.EMPTY, e));
       }
       for (DirectoryEntry entry : page.getEntriesList()) {
         try {
@@ -91,7 +91,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
             entries.add(describe(done, known));
           }
         } catch (AbsentHolderException e) {
-          blocked.add(skip(request, done, entry.getName(), e));
+          blocked.add(skip(done, entry.getName(), e));
         }
         after = entry.getCookie();
       }
@@ -104,13 +104,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
   }
 
   private static FileMessages.BlockedEntry skip(
-      FileMessages.ListDirectories request,
-      int directory,
-      ByteString name,
-      AbsentHolderException refusal) {
-    if (!request.skipsBlocked()) {
-      throw refusal;
-    }
+      int directory, ByteString name, AbsentHolderException refusal) {
     return new FileMessages.BlockedEntry(
         directory, name.toString(StandardCharsets.ISO_8859_1), refusal.host());
   }

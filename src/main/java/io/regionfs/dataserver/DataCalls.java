@@ -222,7 +222,7 @@ final class DataCalls {
         LentRegion region = mayBeNew ? memory.findOrMake(inode, version) : find(call);
         region.changes().requireHome(); // a process that was stopped has not marked its slots yet
         if (!readOnly) {
-          region.slot().tracker().onAttached(hasEnded, call.getAttach().getMarksCards());
+          region.slot().tracker().onAttached(hasEnded);
         }
         boolean swaps = !readOnly && region.lentSlot().attach(call.getAttach().getHasAtomics());
         return HomeReplies.attached(

@@ -77,7 +77,7 @@ final class BorrowedFiles implements AutoCloseable {
       if (e.errno() == Errno.EINTR || e.errno() == Errno.ETIMEDOUT) {
         throw e;
       }
-      // The home is a program or an older release. If it is lost, reads will report that.
+      // The home is a program. If it is lost, reads will report that.
       LOG.debug("the home of inode {} writes no pages back: {}", id, e.getMessage());
     }
   }

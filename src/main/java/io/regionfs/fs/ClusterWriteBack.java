@@ -23,7 +23,10 @@ record ClusterWriteBack(
     Environment environment, Metadata metadata, Regions regions, NodeId self, MappedStores here)
     implements Runnable {
 
-  /** Waits for a silent host until its lease has ended. EINTR. During an upgrade EOPNOTSUPP, after the new hosts have written back. */
+  /**
+   * Waits for a silent host until its lease has ended. EINTR. During an upgrade EOPNOTSUPP, after
+   * the new hosts have written back.
+   */
   @Override
   public void run() {
     List<Runnable> calls = new ArrayList<>(List.of(this::writeBackHere));

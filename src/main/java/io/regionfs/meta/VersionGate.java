@@ -15,7 +15,8 @@ import java.util.stream.Collectors;
  * ClusterVersion} has risen. A feature has a row here instead of a branch of its own.
  *
  * <p>Each command and query passes the gate at its node, because the leader may be the older one. A
- * command passes it again at the leader. A cluster of the latest version pays only for one comparison.
+ * command passes it again at the leader. A cluster of the latest version pays only for one
+ * comparison.
  */
 public final class VersionGate {
   /** The name of the row for the promise that all hosts have written their mappings back. */
@@ -49,7 +50,8 @@ public final class VersionGate {
   }
 
   /**
-   * @param name "Message.field" or "Enum.VALUE", as in regionfs.proto, or a name for {@link #require}
+   * @param name "Message.field" or "Enum.VALUE", as in regionfs.proto, or a name for {@link
+   *     #require}
    * @param feature what a user would call it
    */
   record Row(int version, String name, Until until, String feature) {}

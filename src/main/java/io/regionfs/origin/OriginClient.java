@@ -137,7 +137,8 @@ public final class OriginClient implements Origins, AutoCloseable {
       try {
         if (reply.getErrno() == 0) {
           OriginFingerprint found = OriginFingerprint.parseFrom(reply.getValue());
-          return new Fingerprints.Print(found.getInodeNumber(), found.getInodeMarks(), found.getSize(), found.getSample());
+          return new Fingerprints.Print(
+              found.getInodeNumber(), found.getInodeMarks(), found.getSize(), found.getSample());
         }
       } catch (InvalidProtocolBufferException e) {
         throw new FsException(Errno.EPROTO, host.name() + " has sent a damaged fingerprint", e);

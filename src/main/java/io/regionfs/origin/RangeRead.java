@@ -105,7 +105,10 @@ final class RangeRead implements AutoCloseable {
     if (prints && ends.isPresent()) {
       print =
           new Fingerprints.Print(
-              before.inode(), identities.ofInode(file, before, identity), version.size(), ends.getAsLong());
+              before.inode(),
+              identities.ofInode(file, before, identity),
+              version.size(),
+              ends.getAsLong());
     }
     return true;
   }

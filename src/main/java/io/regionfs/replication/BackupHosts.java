@@ -172,19 +172,13 @@ final class BackupHosts implements AutoCloseable {
     return appends.get().forBackup(region);
   }
 
-  /** Tells a backup of appends whose bytes it has, unless its release is too old for that. */
+  /** Tells a backup of appends whose bytes it has. */
   void passOnAppends(InodeId inode, EarlierAppends earlier, Backup backup) {
     if (earlier.equals(EarlierAppends.getDefaultInstance())) {
       return;
     }
     HomeCall.Builder call = HomeCall.newBuilder().setInode(inode.value()).setCopy(backup.number());
-    try {
-      var unused = others.ask(backup.host(), call.setEarlierAppends(earlier).build());
-    } catch (FsException e) {
-      if (e.errno() != Errno.EOPNOTSUPP) {
-        throw e;
-      }
-    }
+    var unused = others.ask(backup.host(), call.setEarlierAppends(earlier).build());
   }
 
   /** A host has a write lease, or a backup that was not made by {@link #make}. */

@@ -2,12 +2,10 @@ package io.regionfs.daemon;
 
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.FileMessages.BlockedEntry;
 import io.regionfs.fs.RegionFileSystem;
-import io.regionfs.model.AbsentHolderException;
 import io.regionfs.model.Credentials;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
@@ -65,12 +63,9 @@ class BlockedListingTest {
     cluster.close();
   }
 
-  private FileMessages.ListDirectories both(boolean skipsBlocked) {
+  private FileMessages.ListDirectories both() {
     return new FileMessages.ListDirectories(
-        List.of(directory, closed.value()),
-        0,
-        List.of("/closed/directory", "/closed"),
-        skipsBlocked);
+        List.of(directory, closed.value()), 0, List.of("/closed/directory", "/closed"), true);
   }
 
   private UserPaths pathsOf(Credentials user) {
@@ -79,14 +74,14 @@ class BlockedListingTest {
 
   private FileMessages.Listing listAs(Credentials user) {
     UserPaths paths = pathsOf(user);
-    FileMessages.ListDirectories request = both(true);
+    FileMessages.ListDirectories request = both();
     return tree.list(
         request, i -> paths.mayList(request.paths().get(i), request.directories().get(i)));
   }
 
   @Test
   void aListingGoesOnPastBlockedDirectoriesAndFiles() {
-    FileMessages.Listing listing = tree.list(both(true));
+    FileMessages.Listing listing = tree.list(both());
     assertThat(listing.blocked())
         .containsExactly(new BlockedEntry(0, "", "b"), new BlockedEntry(1, "file", "b"));
     assertThat(listing.entries())
@@ -94,11 +89,6 @@ class BlockedListingTest {
         .containsExactly("directory", "free");
     assertThat(listing.done()).isEqualTo(2);
     assertThat(listAs(Credentials.of(CALLER.uid(), CALLER.gid()))).isEqualTo(listing);
-  }
-
-  @Test
-  void anOlderCommandGetsNoListingWithGaps() {
-    assertThatThrownBy(() -> tree.list(both(false))).isInstanceOf(AbsentHolderException.class);
   }
 
   @Test

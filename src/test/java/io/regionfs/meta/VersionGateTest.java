@@ -28,7 +28,10 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 class VersionGateTest {
-  /** What the log and the queries of the last release can have. {@code -Dregionfs.api.release=true} renews it. */
+  /**
+   * What the log and the queries of the last release can have. {@code -Dregionfs.api.release=true}
+   * renews it.
+   */
   private static final Path RELEASED = Path.of("src/test/resources/io/regionfs/logged-fields.txt");
 
   private static final int OLD = ClusterVersion.PREVIOUS;

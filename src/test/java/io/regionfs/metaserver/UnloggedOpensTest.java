@@ -72,21 +72,20 @@ class UnloggedOpensTest extends ServiceFixture<ElectedLog> {
   @BeforeEach
   void start() throws IOException {
     log.elect(true, 1, "here");
-    join(reader, "reader", true);
-    join(worker, "worker", true);
+    join(reader, "reader");
+    join(worker, "worker");
     directory = make(ROOT, "d", FileType.FILE_TYPE_DIRECTORY);
     file = make(ROOT, "f", FileType.FILE_TYPE_FILE);
   }
 
-  private void join(Reader node, String name, boolean opensUnderLeases) throws IOException {
+  private void join(Reader node, String name) throws IOException {
     InetSocketAddress any = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
     AddNode.Builder identity =
         AddNode.newBuilder()
             .setName(name)
             .setKey(name.hashCode())
             .setRpcAddress("127.0.0.1:" + transport().serve(any, node).address().getPort())
-            .setDataAddress("127.0.0.1:1")
-            .setOpensUnderLeases(opensUnderLeases);
+            .setDataAddress("127.0.0.1:1");
     node.id = done(membership(Membership.newBuilder().setJoin(identity))).getJoined().getNode();
   }
 
@@ -216,17 +215,6 @@ class UnloggedOpensTest extends ServiceFixture<ElectedLog> {
     done(command(unlink("f")));
     assertThat(exists(file)).isTrue();
     done(membership(Membership.newBuilder().setLeave(reader.id)));
-    assertThat(exists(file)).isFalse();
-  }
-
-  @Test
-  void aSilentNodeOfAnOlderReleaseKeepsNothing() throws IOException {
-    Reader older = new Reader();
-    join(older, "older", false);
-    assertThat(isGranted(older, file)).isTrue();
-    older.silent = true;
-    outwaitCacheLeases();
-    done(command(unlink("f")));
     assertThat(exists(file)).isFalse();
   }
 

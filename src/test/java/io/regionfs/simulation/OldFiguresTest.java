@@ -165,7 +165,7 @@ class OldFiguresTest extends WorstMoments {
   }
 
   @Test
-  void theReportsOfAnOlderReleaseAreBelieved() {
+  void theReportsOfAHostThatRefusesTheQuestionAreBelieved() {
     NodeHost writer = hosts(3);
     cluster.awaitRenewals();
     var unused =

@@ -9,7 +9,6 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.InodeId;
-import io.regionfs.proto.Request;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
 import java.time.Duration;
@@ -201,31 +200,6 @@ class PageUpdateModelTest extends WorstMoments {
 
     scan();
     assertThat(mapping.faults).isEqualTo(1);
-  }
-
-  @Test
-  void allPagesAreComparedWhileAWriterOfTheLastReleaseIsConnected() {
-    start("replicas", "1", "none", Program.O_RDONLY);
-    var unused =
-        cluster.network.intercept(
-            (call, responder, next) -> {
-              Request.Builder request = call.request().toBuilder();
-              if (call.from().equals(writer.name) && request.getHome().hasAttach()) {
-                request.getHomeBuilder().getAttachBuilder().setMarksCards(false);
-              }
-              next.handle(request.build(), responder);
-            });
-    Program program = new Program(writer.node());
-    OpenFile far = open(writer.node(), file);
-    write(program, far, 0, 1);
-    settle();
-
-    write(program, far, WORDS, 1);
-    mapper.files().refresh(file);
-
-    scan();
-    assertThat(mapping.faults).isEqualTo(1);
-    assertThat(comparedPages()).isEqualTo(PAGES);
   }
 
   @Test

@@ -121,7 +121,7 @@ public record MountedNodes(RunningMounts running) {
               node.ownsCluster(),
               node.lentBytes()));
     } catch (CommandException e) {
-      return Optional.empty(); // it is dead, another user's, or of 0.7.0
+      return Optional.empty(); // it is dead, or another user's
     }
   }
 

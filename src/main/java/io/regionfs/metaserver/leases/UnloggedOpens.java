@@ -3,7 +3,6 @@ package io.regionfs.metaserver.leases;
 import io.regionfs.meta.Description;
 import io.regionfs.metaserver.state.EndangeredFiles;
 import io.regionfs.metaserver.state.Namespace;
-import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.metaserver.term.Proposals;
 import io.regionfs.metaserver.term.Term;
 import io.regionfs.proto.Acquired;
@@ -165,8 +164,7 @@ public final class UnloggedOpens {
 
   /** Whether the node can have files open of which the service does not know. */
   private boolean opensUnderLeases(int node) {
-    Nodes.Member member = term.names().nodes().find(node);
-    return member != null && member.isLiving() && member.identity().getOpensUnderLeases();
+    return term.names().nodes().isLiving(node);
   }
 
   /** Called when a command was applied. */

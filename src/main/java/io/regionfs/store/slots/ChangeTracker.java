@@ -18,21 +18,18 @@ import org.jspecify.annotations.Nullable;
  * this node                  their range, after the bytes
  * a one-sided write          the range of its cards
  * a writer that has failed   "unknown", when its connection has ended
- * a writer without cards     "unknown", for as long as it is connected
  * passthrough                "unknown", when it begins and ends
  * </pre>
  *
  * <p>Most regions are never followed, and have no log. Thread-safe.
  */
 public final class ChangeTracker {
-  /** Another host's connection, over which it may write. */
-  private record Writer(BooleanSupplier hasEnded, boolean marksCards) {}
-
   /** Null until somebody follows the region. Used under the monitor. */
   private volatile @Nullable ChangeLog log;
 
+  /** For each connection over which another host may write: whether it has ended. */
   @GuardedBy("this")
-  private List<Writer> writers = List.of();
+  private List<BooleanSupplier> writers = List.of();
 
   @GuardedBy("this")
   private CardTables.@Nullable Table cards;
@@ -50,17 +47,16 @@ public final class ChangeTracker {
    *
    * @param hasEnded whether nothing can arrive over its connection any more; equal for each attach
    */
-  public synchronized void onAttached(BooleanSupplier hasEnded, boolean marksCards) {
+  public synchronized void onAttached(BooleanSupplier hasEnded) {
     removeEndedWriters();
-    Writer writer = new Writer(hasEnded, marksCards);
-    if (!writers.contains(writer)) {
-      writers = Stream.concat(writers.stream(), Stream.of(writer)).toList();
+    if (!writers.contains(hasEnded)) {
+      writers = Stream.concat(writers.stream(), Stream.of(hasEnded)).toList();
     }
   }
 
   @GuardedBy("this")
   private void removeEndedWriters() {
-    List<Writer> left = writers.stream().filter(one -> !one.hasEnded.getAsBoolean()).toList();
+    List<BooleanSupplier> left = writers.stream().filter(one -> !one.getAsBoolean()).toList();
     if (left.size() < writers.size()) {
       writers = left;
       addUnknown();
@@ -109,7 +105,7 @@ public final class ChangeTracker {
       cardsPosition = cards.passOn(cardsPosition, known);
     }
     removeEndedWriters();
-    if (hasRefusedCards || !writers.stream().allMatch(Writer::marksCards)) {
+    if (hasRefusedCards) {
       known.addUnknown();
       return Changes.UNKNOWN;
     }

@@ -122,7 +122,7 @@ final class HostProcesses {
           .filter(text -> !text.isEmpty())
           .map(text -> Json.convert(Json.parseObject(text), ClusterPlan.class));
     } catch (CommandException e) {
-      return Optional.empty(); // it has ended, or is of 0.7.0
+      return Optional.empty(); // it has ended
     }
   }
 

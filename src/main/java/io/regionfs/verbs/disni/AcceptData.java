@@ -12,13 +12,11 @@ import java.nio.ByteOrder;
  * </pre>
  *
  * @param pulseAddress 0 if the connecting host should send no heartbeat
- * @param ticket as in {@link io.regionfs.verbs.Connection#ticket}; the data of older releases ends
- *     before it
+ * @param ticket as in {@link io.regionfs.verbs.Connection#ticket}
  */
 record AcceptData(long pulseAddress, int pulseKey, long ticket) {
   static final AcceptData WITHOUT_PULSE = new AcceptData(0, 0, 0);
-  private static final int TICKET_AT = 16;
-  private static final int BYTES = TICKET_AT + Long.BYTES;
+  private static final int BYTES = 24;
   private static final int MAGIC = 0x57464752;
 
   byte[] encode() {
@@ -30,11 +28,11 @@ record AcceptData(long pulseAddress, int pulseKey, long ticket) {
    * Data of other programs gives {@link #WITHOUT_PULSE}. The transport may have padded the data.
    */
   static AcceptData decode(byte[] data) {
-    if (data.length >= TICKET_AT) {
+    if (data.length >= BYTES) {
       ByteBuffer in = ByteBuffer.wrap(data).order(ByteOrder.LITTLE_ENDIAN);
       if (in.getInt() == MAGIC) {
         int key = in.getInt();
-        return new AcceptData(in.getLong(), key, data.length >= BYTES ? in.getLong() : 0);
+        return new AcceptData(in.getLong(), key, in.getLong());
       }
     }
     return WITHOUT_PULSE;

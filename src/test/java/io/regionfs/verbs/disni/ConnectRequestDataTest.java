@@ -75,8 +75,5 @@ class ConnectRequestDataTest {
     assertThat(AcceptData.decode(new byte[196])).isEqualTo(AcceptData.WITHOUT_PULSE);
     AcceptData welcome = new AcceptData(0x7f00_1234_5678L, -3, -7);
     assertThat(AcceptData.decode(welcome.encode())).isEqualTo(welcome);
-    assertThat(AcceptData.decode(Arrays.copyOf(welcome.encode(), 16)))
-        .as("of an older release")
-        .isEqualTo(new AcceptData(0x7f00_1234_5678L, -3, 0));
   }
 }
