@@ -1,6 +1,7 @@
 package io.regionfs.persist;
 
 import io.regionfs.archive.Audience;
+import io.regionfs.archive.Audiences;
 import io.regionfs.archive.Progress;
 import java.io.IOException;
 import java.time.Instant;

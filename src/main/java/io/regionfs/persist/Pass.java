@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.Audience;
+import io.regionfs.archive.Audiences;
 import io.regionfs.archive.FileNames;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.snapshot.Digest;

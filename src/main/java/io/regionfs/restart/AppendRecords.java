@@ -5,6 +5,7 @@ import io.regionfs.model.AppendIds;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.UnknownAppendException;
 import io.regionfs.restart.RecordTable.Header;
 import io.regionfs.restart.RecordTable.Kind;
 import io.regionfs.threads.Environment;
@@ -174,7 +175,7 @@ public final class AppendRecords {
   public synchronized long find(long id, InodeId inode) {
     Integer slot = slotOf(id, inode);
     if (slot != null && table.get(slot, STATE) == UNKNOWN) {
-      throw unknown(inode);
+      throw new UnknownAppendException(inode);
     }
     return slot != null && table.get(slot, STATE) == MADE ? table.get(slot, OFFSET) : NOT_MADE;
   }
@@ -187,14 +188,6 @@ public final class AppendRecords {
   /** The age of the oldest append that these records would have. */
   public long reachNanos() {
     return environment.nanos() - table.get(Header.CREATED);
-  }
-
-  public static FsException unknown(InodeId inode) {
-    return new FsException(
-        Errno.EIO,
-        "a process ended during an append to file "
-            + inode
-            + ", and it is not known whether the bytes were appended");
   }
 
   @GuardedBy("this")

@@ -2,6 +2,7 @@ package io.regionfs.store;
 
 import io.regionfs.data.AppendQuery;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.UnknownAppendException;
 import io.regionfs.proto.EarlierAppends;
 import io.regionfs.restart.AppendRecords;
 import io.regionfs.store.slots.RegionSlot;
@@ -71,7 +72,7 @@ public final class AppendLog {
     long offset = records == null ? AppendRecords.NOT_MADE : records.find(id, inode);
     if (offset == AppendRecords.NOT_MADE
         && !query.isWithin(reachNanos(region, query), region.nanos())) {
-      throw AppendRecords.unknown(inode);
+      throw new UnknownAppendException(inode);
     }
     return offset;
   }

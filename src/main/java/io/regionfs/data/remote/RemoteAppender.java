@@ -12,13 +12,13 @@ import io.regionfs.data.homes.HomeClient;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.UnknownAppendException;
 import io.regionfs.proto.Append;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Store;
-import io.regionfs.restart.AppendRecords;
 import io.regionfs.threads.Environment;
 import org.jspecify.annotations.Nullable;
 
@@ -93,7 +93,7 @@ final class RemoteAppender {
           return -1;
         }
       }
-      throw AppendRecords.unknown(inode);
+      throw new UnknownAppendException(inode);
     } catch (FsException e) {
       if (e.errno() != Errno.EOPNOTSUPP) {
         throw e;

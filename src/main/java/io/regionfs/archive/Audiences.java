@@ -1,18 +1,15 @@
-package io.regionfs.persist;
+package io.regionfs.archive;
 
-import io.regionfs.archive.ArchivedFile;
-import io.regionfs.archive.Audience;
-import io.regionfs.archive.FileNames;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
 /** Whom the files of a generation may admit in a target. Each directory precedes its entries. */
-final class Audiences {
+public final class Audiences {
   private Audiences() {}
 
   /** A stored file can lie outside of its directory, so no directory of the target protects it. */
-  static Map<String, Audience> byName(List<ArchivedFile> files) {
+  public static Map<String, Audience> byName(List<ArchivedFile> files) {
     Map<String, Audience> all = new HashMap<>();
     for (ArchivedFile file : files) {
       Audience directory =
@@ -25,7 +22,7 @@ final class Audiences {
   }
 
   /** For a manifest or a plan, which tells the names, attributes and checksums of all files. */
-  static Audience ofListing(List<ArchivedFile> files) {
+  public static Audience ofListing(List<ArchivedFile> files) {
     return byName(files).values().stream()
         .map(one -> one.who(Audience.READ))
         .reduce(Audience.EVERYBODY, Audience::and);
