@@ -75,7 +75,7 @@ final class EntryReplies {
       Reply out, InodeId directory, @Nullable Name name, long mark, Attributes found, int thread) {
     long inodeMark = caches.mark(found.inode());
     Attributes current = current(found, inodeMark);
-    caches.pageCache().sizes().beforeAttributes(current, 0);
+    caches.pageCache().beforeAttributes(current, 0);
     long now = caches.now();
     // From here to the reply, nothing waits for another host.
     boolean known = caches.lookedUp(found.inode(), current);

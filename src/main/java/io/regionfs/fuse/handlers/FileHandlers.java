@@ -6,8 +6,8 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.cache.pages.PageCache;
+import io.regionfs.fuse.cache.pages.PageKeeper;
 import io.regionfs.fuse.cache.pages.PageRequest;
-import io.regionfs.fuse.cache.pages.SizeKeeper;
 import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout;
@@ -96,7 +96,7 @@ final class FileHandlers implements AutoCloseable {
       @Nullable BackingFile backing,
       DirectSplices.Pages pages,
       PageCache.@Nullable Descriptor cache) {
-    @Nullable SizeKeeper beforeChange(int thread, boolean throughPages) {
+    @Nullable PageKeeper beforeChange(int thread, boolean throughPages) {
       return cache == null ? null : cache.beforeChange(thread, throughPages);
     }
 
@@ -166,7 +166,6 @@ final class FileHandlers implements AutoCloseable {
   void sendExisting(Request in, Reply out, InodeId inode, OpenFile file) {
     caches
         .pageCache()
-        .sizes()
         .set(
             inode,
             false,
@@ -387,7 +386,7 @@ final class FileHandlers implements AutoCloseable {
     if ((in.int32(Read.READ_FLAGS) & Read.HAS_LOCK_OWNER) != 0) {
       opened.beforeDirect(offset, length);
       if (opened.pages.areCopied()) {
-        caches.pageCache().sizes().followSize(opened.inode, file, in.thread());
+        caches.pageCache().followSize(opened.inode, file, in.thread());
       }
       file.read(offset, length, out.staging(), out);
     } else if (file.hasOrigin()) {
@@ -457,7 +456,7 @@ final class FileHandlers implements AutoCloseable {
   }
 
   private void whileChanging(Opened opened, Runnable request) {
-    caches.pageCache().sizes().whileChanging(opened.inode, request);
+    caches.pageCache().whileChanging(opened.inode, request);
   }
 
   /** Pages are written back to their own offset, even if the file was opened with O_APPEND. */
@@ -495,10 +494,10 @@ final class FileHandlers implements AutoCloseable {
     long reach = append ? Long.MAX_VALUE - offset : length; // other hosts may have appended
     boolean throughPages = wentThroughPages(opened, in.int32(Write.WRITE_FLAGS));
     PageRequest range = new PageRequest(offset, length, in.thread(), in.number());
-    SizeKeeper size = opened.beforeChange(in.thread(), throughPages);
-    if (size != null && opened.cache != null && throughPages) {
-      size.beforeCachedWrite(range);
-      if (opened.cache.mustBeRepeated(range, in.buffer().address() + in.inBuffer(Write.DATA))) {
+    PageKeeper keeper = opened.beforeChange(in.thread(), throughPages);
+    if (keeper != null && throughPages) {
+      keeper.beforeCachedWrite(range);
+      if (keeper.mustBeRepeated(range, in.buffer().address() + in.inBuffer(Write.DATA))) {
         opened.onChanged(); // the pages have its other bytes
         out.error(Errno.EINTR);
         return;
@@ -525,16 +524,16 @@ final class FileHandlers implements AutoCloseable {
         caches.pageCache().dropSoon(() -> file.dropPages(offset, length));
       }
     }
-    if (size == null) {
+    if (keeper == null) {
       answer.run();
     } else if (throughPages) {
       boolean kept = length <= MOST_KEPT_WRITE_BYTES;
-      size.answerCachedWrite(
+      keeper.answerCachedWrite(
           range,
           () -> file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length, kept),
           answer);
     } else {
-      size.answerWrite(offset + length, in.thread(), answer);
+      keeper.answerWrite(offset + length, in.thread(), answer);
     }
   }
 
@@ -579,15 +578,15 @@ final class FileHandlers implements AutoCloseable {
     long offset = in.offset(Fallocate.OFFSET);
     long length = in.offset(Fallocate.LENGTH);
     checkEnd(offset, length);
-    SizeKeeper size = opened.beforeChange(in.thread(), false);
+    PageKeeper keeper = opened.beforeChange(in.thread(), false);
     killForCaller(in, opened.file);
     try {
       opened.file.allocate(mode, offset, length);
     } finally {
       opened.onChanged();
     }
-    if (size != null && (mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE)) {
-      size.answerAllocation(offset + length, in.thread(), out::send);
+    if (keeper != null && (mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE)) {
+      keeper.answerAllocation(offset + length, in.thread(), out::send);
     } else {
       out.send();
     }
@@ -609,7 +608,7 @@ final class FileHandlers implements AutoCloseable {
     Opened source = files.get(in.int64(CopyFileRange.HANDLE));
     Opened target = files.get(in.int64(CopyFileRange.TARGET_HANDLE));
     // The kernel has cut the length off at the size that it knows. The next call would end there.
-    caches.pageCache().sizes().followSize(in.node(), source.file, in.thread());
+    caches.pageCache().followSize(in.node(), source.file, in.thread());
     if (source.backing != null && target.backing != null) {
       throw new FsException(Errno.EOPNOTSUPP, "the kernel, which uses both, copies faster");
     }
@@ -624,15 +623,15 @@ final class FileHandlers implements AutoCloseable {
       throw new FsException(Errno.EINVAL, "copy_file_range has no flags");
     }
     killForCaller(in, target.file);
-    SizeKeeper size = target.beforeChange(in.thread(), false);
+    PageKeeper keeper = target.beforeChange(in.thread(), false);
     long copied;
     try {
       copied = target.file.copyFrom(source.file, from, to, length, out.staging());
     } finally {
       target.onChanged();
     }
-    if (size != null && copied > 0) {
-      size.answerWrite(to + copied, in.thread(), () -> sendWritten(out, copied));
+    if (keeper != null && copied > 0) {
+      keeper.answerWrite(to + copied, in.thread(), () -> sendWritten(out, copied));
     } else {
       sendWritten(out, copied);
     }

@@ -59,9 +59,7 @@ final class InodeHandlers {
    */
   void getattr(Request in, Reply out, PageCache.@Nullable Descriptor reader) {
     Attributes uncached =
-        reader == null
-            ? caches.pageCache().sizes().imposedBy(in.thread())
-            : reader.beforeRead(in.thread());
+        reader == null ? caches.pageCache().imposedBy(in.thread()) : reader.beforeRead(in.thread());
     if (uncached != null) {
       caches.permissions().beforeAnswer(in.nodeId(), uncached);
       AttributeWriter.sendAttributes(out, uncached, 0);
@@ -94,7 +92,7 @@ final class InodeHandlers {
       var unused = reader.beforeRead(in.thread()); // the lease may have ended meanwhile
     }
     PageCache pages = caches.pageCache();
-    pages.sizes().beforeAttributes(attributes, in.thread());
+    pages.beforeAttributes(attributes, in.thread());
     long now = caches.now();
     long nanos =
         attributes.atHome() && !pages.isCurrent(inode) ? 0 : caches.keepAttributes(inode, mark);
@@ -112,7 +110,6 @@ final class InodeHandlers {
   void setattr(Request in, Reply out, @Nullable OpenFile truncated) {
     caches
         .pageCache()
-        .sizes()
         .set(
             in.node(),
             true,
@@ -130,7 +127,7 @@ final class InodeHandlers {
     Attributes attributes =
         author == Author.PROGRAM ? set(in, truncated) : fileSystem.attributes(in.node());
     if (author == Author.UNKNOWN && attributes.size() != in.offset(SetAttr.SIZE)) {
-      caches.pageCache().sizes().beforeRefusedSet(attributes);
+      caches.pageCache().beforeRefusedSet(attributes);
       failedWrites.onRefused(in);
       throw new FsException(
           Errno.EIO,

@@ -63,7 +63,7 @@ final class ListedEntries {
 
   /** Writes the entries, and sends the reply of this length. */
   void send(Reply out, int end) {
-    listed.forEach(entry -> caches.pageCache().sizes().beforeAttributes(entry.file, 0));
+    listed.forEach(entry -> caches.pageCache().beforeAttributes(entry.file, 0));
     long now = caches.now();
     List<NameGrant> grants = new ArrayList<>(listed.size());
     boolean sent = false;

@@ -205,7 +205,6 @@ final class NameHandlers {
     long mark = caches.mark(in.nodeId());
     caches
         .pageCache()
-        .sizes()
         .set(
             inode,
             true,

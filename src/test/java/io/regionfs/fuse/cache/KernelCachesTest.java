@@ -92,9 +92,9 @@ public class KernelCachesTest {
     begin();
     try (OpenFile reader = host.fileSystem().open(file.inode(), 0, root)) {
       assertThat(pages.open(file.inode(), reader, 0, null, 1).isCurrent()).isTrue();
-      Runnable stat = () -> pages.sizes().beforeAttributes(grown, 1);
+      Runnable stat = () -> pages.beforeAttributes(grown, 1);
 
-      pages.sizes().whileChanging(file.inode(), stat);
+      pages.whileChanging(file.inode(), stat);
       assertThat(notice()).isEqualTo(FakeChannel.STORE);
 
       stat.run();

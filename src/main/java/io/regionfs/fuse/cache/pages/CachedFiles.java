@@ -1,9 +1,11 @@
 package io.regionfs.fuse.cache.pages;
 
+import io.regionfs.fs.FileSystem;
 import io.regionfs.model.InodeId;
 import java.util.Collection;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -18,26 +20,28 @@ final class CachedFiles {
 
   private static final int MOST_STREAMED = 1024;
 
-  private final ConcurrentHashMap<InodeId, CachedFile> files = new ConcurrentHashMap<>();
+  private final ConcurrentHashMap<InodeId, PageKeeper> files = new ConcurrentHashMap<>();
 
   /** Files that were overwritten in large pieces. The last bits of a number are its index. */
   private final AtomicLongArray streamed = new AtomicLongArray(MOST_STREAMED);
 
   final PageVersions versions = new PageVersions();
 
+  private final FileSystem fileSystem;
   private final MountedKernel kernel;
 
-  CachedFiles(MountedKernel kernel) {
+  CachedFiles(FileSystem fileSystem, MountedKernel kernel) {
+    this.fileSystem = fileSystem;
     this.kernel = kernel;
   }
 
   /** Keeps the file here during a request, also if it is opened or closed meanwhile. */
-  void whileChanging(InodeId inode, Consumer<CachedFile> request) {
-    CachedFile file = hold(inode, held -> held.changes.incrementAndGet());
+  void whileChanging(InodeId inode, Consumer<PageKeeper> request) {
+    PageKeeper file = hold(inode, held -> held.state.onChanging(true));
     try {
       request.accept(file);
     } finally {
-      file.changes.decrementAndGet();
+      file.state.onChanging(false);
       release(file);
     }
   }
@@ -51,34 +55,39 @@ final class CachedFiles {
     return streamed.get(Math.floorMod(inode.value(), MOST_STREAMED)) == inode.value();
   }
 
-  @Nullable CachedFile find(InodeId inode) {
+  @Nullable PageKeeper find(InodeId inode) {
     return files.get(inode);
   }
 
-  Collection<CachedFile> all() {
+  /** A file of which nothing is known, and that is not kept here. */
+  PageKeeper create(InodeId inode) {
+    return new PageKeeper(inode, fileSystem, kernel.new OfFile(inode), new ReentrantLock());
+  }
+
+  Collection<PageKeeper> all() {
     return files.values();
   }
 
-  CachedFile open(InodeId inode, boolean write, int thread) {
-    if (write) {
+  PageKeeper open(InodeId inode, KernelFile.Open open) {
+    if (open.writes) {
       versions.forget(inode);
     }
-    return hold(inode, file -> file.opened(write, thread));
+    return hold(inode, file -> file.state.onOpened(open));
   }
 
-  private CachedFile hold(InodeId inode, Consumer<CachedFile> count) {
+  private PageKeeper hold(InodeId inode, Consumer<PageKeeper> count) {
     return files.compute(
         inode,
         (id, known) -> {
-          CachedFile file = known == null ? new CachedFile(id, kernel) : known;
+          PageKeeper file = known == null ? create(id) : known;
           count.accept(file);
           return file;
         });
   }
 
-  void release(CachedFile file) {
-    file.noteVersionIn(versions);
-    if (file.sealed || !file.isCurrent() || files.mappingCount() > MOST) {
+  void release(PageKeeper file) {
+    file.state.noteVersionIn(versions, file.inode);
+    if (file.state.isSealed() || !file.state.isCurrent() || files.mappingCount() > MOST) {
       removeIfClosed(file.inode);
     }
   }
@@ -87,18 +96,16 @@ final class CachedFiles {
     files.computeIfPresent(inode, (id, file) -> isNeeded(file) ? file : null);
   }
 
-  private boolean isNeeded(CachedFile file) {
-    return file.isOpen()
-        || file.isChanging()
-        || (file.leftPages.get() != null && files.mappingCount() <= MOST);
+  private boolean isNeeded(PageKeeper file) {
+    return file.state.isInUse() || (file.state.hasLeftPages() && files.mappingCount() <= MOST);
   }
 
   /** The kernel has no pages of the file any more. */
   void forget(InodeId inode) {
     versions.forget(inode);
-    CachedFile file = find(inode);
+    PageKeeper file = find(inode);
     if (file != null) {
-      file.leftPages.set(null);
+      file.state.takeLeftPages();
       removeIfClosed(inode);
     }
   }

@@ -1,14 +1,22 @@
 package io.regionfs.fuse.cache.pages;
 
+import io.regionfs.model.Attributes;
 import io.regionfs.posix.processes.ThreadState;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** All that {@link SizeKeeper} does to one inode of the kernel, and its time and threads. */
-interface Kernel extends KernelFile.Twins {
+/** All that {@link PageKeeper} does to one inode of the kernel, and its time and threads. */
+interface Kernel {
+  /** Whether the write-back of the last page zeroes all beyond the size, as from Linux 6.17. */
+  boolean zeroesAtWriteBack();
+
   /** Writes back and drops pages. Waits for those that are locked. */
   void drop(long from, long to);
+
+  /** Drops all pages, and also waits for the write-backs that have begun. */
+  void dropAllAndAwaitWriteBacks();
 
   /** Makes the size at least this, and then waits for the last page if that is locked. */
   void raise(long size);
@@ -32,11 +40,17 @@ interface Kernel extends KernelFile.Twins {
 
   /** The inode, from the side of programs. */
   interface Inode {
-    /** Does not wait. */
+    /** Waits for no request and no lock of the kernel. */
     long size();
 
-    /** Returns a stat(2) whose answer has at most this size. Any thread may run it, once. */
-    Runnable asking(LongSupplier size, int attempts);
+    /** Runs {@link KernelFile#observe} with {@link #size}. */
+    long observeFor(KernelFile state);
+
+    /**
+     * Returns a stat(2) whose answer has these attributes, and at most this size. Any thread may
+     * run it, once.
+     */
+    Runnable asking(Attributes told, LongSupplier size, int attempts);
   }
 
   long now();
@@ -46,6 +60,9 @@ interface Kernel extends KernelFile.Twins {
   ThreadState stateOf(int thread);
 
   void execute(Runnable task);
+
+  /** EINTR. */
+  void sleep(Duration time);
 
   /** Returns whether the future is complete. An interrupt stays set, and does not end the wait. */
   boolean await(CompletableFuture<?> future, long nanos);

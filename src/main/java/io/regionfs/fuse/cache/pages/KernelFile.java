@@ -1,16 +1,53 @@
 package io.regionfs.fuse.cache.pages;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.Attributes;
+import io.regionfs.model.ExtentSet;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.LibC;
 import io.regionfs.posix.processes.ThreadState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One file's size and pages as the kernel has them (decision 60). This state machine is given the
- * time, makes no system call, and returns the {@link Step} that {@link SizeKeeper} has to take.
+ * What the kernel has of one file: descriptors, pages and a size (decision 77). This state machine
+ * only decides, in its caller's thread. It is given the time and the lease, and touches no byte of
+ * a page. {@link PageKeeper} carries out what it decides.
+ *
+ * <h2>Whether the pages are current (decision 44)</h2>
+ *
+ * <pre>
+ *          confirm: all pages were dropped under a lease,
+ *          or an open has found their version again
+ *   STALE --------------------------------------------------&gt; CURRENT
+ *     |   &lt;--------------------------------------------------    |
+ *     |    revoke: the lease has ended, or this host has written |
+ *     |                                                          |
+ *     +----&gt; UNTRUSTED &lt;-----------------------------------------+
+ *          distrust: the file may change under a lease
+ * </pre>
+ *
+ * <p>Each revocation begins a new <em>generation</em>. Work that waits notes the generation first,
+ * and its result counts only if that is still the same. In each state, some pages are treated
+ * apart:
+ *
+ * <pre>
+ * pages   are                           from                      until                 effect
+ * final   all read after the seal       an open of a sealed file  the last close        they are never dropped
+ * left    those of an ended mapping     its descriptor's close    an open, a new size   that open may keep them
+ * stray   read without being current    a READ, the lease's end   their drop            dropped soon, for sendfile(2)
+ * </pre>
+ *
+ * <h2>The size (decision 60)</h2>
  *
  * <p>The kernel takes a size when some thread runs again, so the node knows only its bounds:
  *
@@ -58,7 +95,10 @@ import org.jspecify.annotations.Nullable;
  * readable       whether READs can come         an open for reading   -                    until then, a resize needs no notice
  * </pre>
  *
- * <p>All methods are synchronized, and none waits.
+ * <p>One monitor guards all of this, with {@link RecentReads} and {@link ZeroedWrites}. No method
+ * waits for a request, a page or another host. Two calls leave the machine under its monitor,
+ * because no event may come between them and their transition: {@link Twins#mayBeZeroed}, and the
+ * look at the size in {@link #observe}.
  */
 final class KernelFile {
   /** As {@link #most}: no size was seen. */
@@ -75,6 +115,15 @@ final class KernelFile {
 
   /** A rise that so many threads have seen is long past. */
   private static final int MOST_THREADS = 1024;
+
+  /** No more threads are recorded that may have mapped the file. */
+  private static final int MOST_USERS = 16;
+
+  private enum Trust {
+    STALE,
+    CURRENT,
+    UNTRUSTED
+  }
 
   /** After each step but the first two, the caller asks again. */
   enum Step {
@@ -140,6 +189,44 @@ final class KernelFile {
     }
   }
 
+  /** One descriptor of the file. Guarded by the file's monitor. */
+  static final class Open {
+    final OpenFile file;
+    final MappingEvidence evidence;
+    final int opener;
+    final boolean writes;
+
+    /** Whether programs can change pages through it. */
+    final boolean stores;
+
+    private final boolean reads;
+
+    /** Whether it depends on the size that the kernel knows. Any thread may look. */
+    private volatile boolean reader;
+
+    /** Whether it is a reader through the page cache. */
+    private boolean cached;
+
+    /** Whether the pages had twins before it was opened. */
+    private boolean foundTwins;
+
+    /**
+     * @param flags of open(2)
+     */
+    Open(OpenFile file, int flags, int opener) {
+      this.file = file;
+      this.evidence = new MappingEvidence(opener);
+      this.opener = opener;
+      this.writes = (flags & LibC.O_ACCMODE) != 0;
+      this.stores = (flags & LibC.O_ACCMODE) == LibC.O_RDWR;
+      this.reads = (flags & LibC.O_WRONLY) == 0;
+    }
+
+    boolean isReader() {
+      return reader;
+    }
+  }
+
   /** Padding that is being dropped. */
   record Drop(long from, long number) {}
 
@@ -151,12 +238,53 @@ final class KernelFile {
     void mayBeZeroed(long from, long to);
   }
 
-  final RecentReads reads = new RecentReads();
+  private final Twins twins;
+  private final RecentReads reads = new RecentReads();
+  private final ZeroedWrites zeroed = new ZeroedWrites();
+
+  private final List<Open> opens = new ArrayList<>(1);
+
+  /** Threads that have opened or locked the file. */
+  private final List<Integer> users = new ArrayList<>(1);
+
+  /** The descriptors through which programs can change pages. */
+  private int storers;
+
+  /** Those of them that are cached. Each direct read looks at this, without the monitor. */
+  private volatile int cachedStorers;
 
   /** Whether a descriptor has been opened through which the kernel can get pages. */
-  volatile boolean readable;
+  private boolean readable;
 
-  private final Twins twins;
+  private Trust trust = Trust.STALE;
+  private long generation;
+
+  /** As in {@link PageVersions}, of the file in this generation. */
+  private long version = PageVersions.NONE;
+
+  /** This host's requests in progress that may make the file longer. */
+  private int changes;
+
+  /** The small reads since the pages became current. */
+  private int misses;
+
+  private boolean sealed;
+  private boolean finalPages;
+  private @Nullable ExtentSet leftPages;
+  private boolean strayPages;
+
+  /** Whether stores into a mapping have changed the times, which the kernel may not know. */
+  private boolean wasStoredInto;
+
+  /** The attributes that the kernel was told last, while a reader depends on them. */
+  private @Nullable Attributes told;
+
+  /** The last attributes for the kernel, also while no reader depends on them. */
+  private @Nullable Attributes answered;
+
+  /** Whether a lock has corrected the size under a lease that has not ended since. */
+  private boolean sizeFollowed;
+
   private final List<Flight> flights = new ArrayList<>(0);
   private final List<Drop> drops = new ArrayList<>(0);
   private final List<Rise> rises = new ArrayList<>(0);
@@ -166,9 +294,6 @@ final class KernelFile {
   private long dropsBegun;
   private long truncations;
   private boolean hasPages;
-
-  /** The descriptors through which programs can change pages. */
-  private int storers;
 
   /** The opens with O_TRUNC that may still set the size to 0. */
   private int emptying;
@@ -188,6 +313,356 @@ final class KernelFile {
   KernelFile(Twins twins) {
     this.twins = twins;
   }
+
+  // Descriptors
+
+  synchronized void onOpened(Open open) {
+    opens.add(open);
+    open.foundTwins = hasTwins();
+    storers += open.stores ? 1 : 0;
+    readable |= open.reads;
+    version = open.writes ? PageVersions.NONE : version;
+    onUsedBy(open.opener);
+  }
+
+  /** The descriptor depends on the kernel's size from now on. Only the first call counts. */
+  synchronized void onReading(Open open, boolean cached) {
+    if (!open.reader) {
+      open.reader = true;
+      open.cached = cached;
+      cachedStorers = cachedStorers + (cached && open.stores ? 1 : 0);
+    }
+  }
+
+  synchronized void onClosed(Open open) {
+    if (!opens.remove(open)) {
+      return;
+    }
+    storers -= open.stores ? 1 : 0;
+    cachedStorers = cachedStorers - (open.cached && open.stores ? 1 : 0);
+    if ((open.reader || open.stores) && !hasReaders()) {
+      told = null;
+      strayPages = false;
+    }
+    if (opens.isEmpty()) {
+      users.clear();
+      finalPages = false;
+    }
+  }
+
+  synchronized void onUsedBy(int thread) {
+    if (users.size() <= MOST_USERS && !users.contains(thread)) {
+      users.add(thread);
+    }
+  }
+
+  /** The threads that have opened or locked the file; empty if they are not all known. */
+  synchronized List<Integer> users() {
+    return users.size() > MOST_USERS ? List.of() : List.copyOf(users);
+  }
+
+  synchronized boolean isOpen() {
+    return !opens.isEmpty();
+  }
+
+  synchronized boolean isInUse() {
+    return isOpen() || changes > 0;
+  }
+
+  synchronized boolean isWritable() {
+    return first(open -> open.writes) != null;
+  }
+
+  synchronized boolean isReadable() {
+    return readable;
+  }
+
+  synchronized boolean isMapped() {
+    return first(open -> open.evidence.isMapped()) != null;
+  }
+
+  synchronized boolean hasReaders() {
+    return first(open -> open.reader) != null;
+  }
+
+  synchronized long readers() {
+    return opens.stream().filter(open -> open.reader).count();
+  }
+
+  synchronized boolean hasCachedReaders() {
+    return first(open -> open.cached) != null;
+  }
+
+  boolean hasCachedStorers() {
+    return cachedStorers > 0;
+  }
+
+  synchronized List<MappingEvidence> evidenceOfCachedReaders() {
+    return opens.stream().filter(open -> open.cached).map(open -> open.evidence).toList();
+  }
+
+  /** False if a reader has to fail, which needs a READ. */
+  synchronized boolean areReadersUsable() {
+    return first(open -> open.reader && !open.file.isUsable()) == null;
+  }
+
+  /** An open file that depends on the kernel's size; null if there is none. */
+  synchronized @Nullable OpenFile reader() {
+    Open found = first(open -> open.reader);
+    if (found == null && hasPages) {
+      found = first(open -> open.stores);
+    }
+    return found == null ? null : found.file;
+  }
+
+  /** Pages that were read while nobody could change them have no twins. */
+  synchronized boolean lacksTwinsFor(Open open) {
+    return open.stores && !open.foundTwins;
+  }
+
+  private @Nullable Open first(Predicate<Open> wanted) {
+    for (Open open : opens) {
+      if (wanted.test(open)) {
+        return open;
+      }
+    }
+    return null;
+  }
+
+  // Whether the pages are current
+
+  synchronized long generation() {
+    return generation;
+  }
+
+  synchronized boolean isCurrent() {
+    return trust == Trust.CURRENT;
+  }
+
+  synchronized boolean isUntrusted() {
+    return trust == Trust.UNTRUSTED;
+  }
+
+  /** The rule of {@link PageCache}. */
+  synchronized boolean allowsValidAttributes() {
+    return isCurrent() || !hasCachedReaders();
+  }
+
+  /**
+   * The kernel has dropped all pages under a lease. They are current from now on, unless a reader
+   * has to fail: the kernel would answer it without asking.
+   *
+   * @param since the generation from before the lease was checked
+   */
+  synchronized void confirm(long since) {
+    if (generation == since && trust == Trust.STALE && areReadersUsable()) {
+      trust = Trust.CURRENT;
+      misses = 0;
+    }
+  }
+
+  /** The pages may be stale from now on. Returns whether they were current. */
+  @CanIgnoreReturnValue
+  synchronized boolean revoke() {
+    boolean was = isCurrent();
+    generation++;
+    version = PageVersions.NONE;
+    trust = was ? Trust.STALE : trust;
+    return was;
+  }
+
+  /** As {@link #revoke}. Other hosts may change the size too. */
+  synchronized boolean onLeaseEnded() {
+    sizeFollowed = false;
+    return revoke();
+  }
+
+  /** The file may change although this node has a lease, or the page cache is off. */
+  synchronized void distrust() {
+    trust = Trust.UNTRUSTED;
+  }
+
+  /**
+   * An open for reading has found these attributes under a lease, in this generation.
+   *
+   * @param seen their version, as in {@link PageVersions}
+   * @param isKept whether the kernel has the pages of that version
+   */
+  synchronized void onVersionSeen(Attributes file, long seen, long since, BooleanSupplier isKept) {
+    sealed = file.isSealed();
+    if (generation != since || isWritable()) {
+      return;
+    }
+    // A later version may already have a loss whose recall is on its way.
+    version = version == PageVersions.NONE ? seen : version;
+    if (!isCurrent() && isKept.getAsBoolean()) {
+      hasPages = true;
+      metEnd = Math.min(metEnd, file.size());
+      padding = Math.min(padding, file.size());
+      confirm(since);
+    }
+  }
+
+  /** Under the monitor, so that a recall forgets the version afterwards, or finds none. */
+  synchronized void noteVersionIn(PageVersions versions, InodeId inode) {
+    if (isCurrent() && version != PageVersions.NONE) {
+      versions.put(inode, version);
+    }
+  }
+
+  /** A request begins or has ended that may make the file longer. It revokes before it ends. */
+  synchronized void onChanging(boolean begins) {
+    changes += begins ? 1 : -1;
+  }
+
+  /** Counts a small read of current pages, and returns the count. */
+  synchronized int countMiss() {
+    return ++misses;
+  }
+
+  synchronized void forgetMisses() {
+    misses = 0;
+  }
+
+  // Final, left and stray pages
+
+  synchronized boolean isSealed() {
+    return sealed;
+  }
+
+  /** The kernel has no page from before the file was sealed. */
+  synchronized void onPagesFinal() {
+    finalPages = true;
+  }
+
+  /**
+   * Whether the pages must stay without a lease. They cannot be stale, and may be all that is left
+   * of the file: a mapping would get SIGBUS. A reader that has to fail still needs a READ.
+   */
+  synchronized boolean hasFinalPages() {
+    return finalPages && areReadersUsable();
+  }
+
+  /** A mapping ends. Programs map a file again to see what other hosts have stored. */
+  synchronized void onPagesLeft(ExtentSet pages) {
+    leftPages = pages;
+  }
+
+  synchronized boolean hasLeftPages() {
+    return leftPages != null;
+  }
+
+  @CanIgnoreReturnValue
+  synchronized @Nullable ExtentSet takeLeftPages() {
+    ExtentSet left = leftPages;
+    leftPages = null;
+    return left;
+  }
+
+  /** Whether left pages can stay although the kernel lacks these attributes: only times are new. */
+  synchronized boolean canLeftPagesStay(Attributes now) {
+    return leftPages != null
+        && answered != null
+        && most == now.size()
+        && answered.mode() == now.mode()
+        && answered.uid() == now.uid()
+        && answered.gid() == now.gid()
+        && answered.links() == now.links();
+  }
+
+  synchronized void onStrayPages() {
+    strayPages = hasReaders();
+  }
+
+  /** Returns whether the caller has to drop all pages now. */
+  synchronized boolean takeStrayPages() {
+    boolean due = strayPages && !hasFinalPages();
+    strayPages &= !due;
+    return due;
+  }
+
+  // Attributes
+
+  /** The kernel is about to get attributes that it may discard, for a call of this thread. */
+  synchronized void onAttributes(Attributes attributes, int thread) {
+    answered = attributes;
+    onRequestOf(thread, false);
+    zeroed.onCallOf(thread);
+  }
+
+  /**
+   * Lets attributes pass that were found under a lease, unless the kernel has to be corrected
+   * first. The home shows the size of an own change before the pages are revoked, and the kernel
+   * passes it to a program without taking it. A mapping of that size would raise SIGBUS.
+   */
+  synchronized boolean tryPassCurrent(Attributes attributes) {
+    long size = attributes.size();
+    boolean passes = changes == 0 && isCurrent() && size <= most && tryPass(size);
+    if (passes) {
+      onTold(attributes);
+    }
+    return passes;
+  }
+
+  synchronized @Nullable Attributes told() {
+    return told;
+  }
+
+  @CanIgnoreReturnValue
+  synchronized Attributes toldOr(Attributes older) {
+    if (told == null) {
+      onTold(older);
+    }
+    return Objects.requireNonNullElse(told, older);
+  }
+
+  synchronized void onTold(Attributes attributes) {
+    told = reader() == null ? null : attributes;
+  }
+
+  synchronized boolean isSizeFollowed() {
+    return sizeFollowed;
+  }
+
+  /**
+   * @param leased whether a lock has corrected the size under a lease, from this generation on
+   */
+  synchronized void onSizeFollowed(boolean leased, long since) {
+    sizeFollowed = leased && generation == since;
+  }
+
+  // Write-backs
+
+  /** The kernel writes back stores into a mapping, up to this offset. */
+  synchronized void onWriteBack(long end) {
+    wasStoredInto = true;
+    zeroed.onWriteBack(end);
+  }
+
+  synchronized boolean wasStoredInto() {
+    return wasStoredInto;
+  }
+
+  synchronized boolean mayHaveMapping() {
+    return wasStoredInto || isMapped();
+  }
+
+  /** Called before the answer to a close or a lock, which may have written pages back. */
+  synchronized void onCallOf(int thread) {
+    zeroed.onCallOf(thread);
+  }
+
+  /** Called for an FSYNC, which the kernel sends under the inode's lock. */
+  synchronized void onSynced() {
+    zeroed.onInodeLocked();
+  }
+
+  /** As {@link ZeroedWrites#tryAdmit}. */
+  synchronized boolean tryAdmitCachedWrite(boolean suspect, int thread) {
+    return zeroed.tryAdmit(suspect, thread);
+  }
+
+  // The size
 
   synchronized long least() {
     return least;
@@ -212,11 +687,6 @@ final class KernelFile {
 
   synchronized List<Flight> flights() {
     return List.copyOf(flights);
-  }
-
-  synchronized void countStorers(int more) {
-    storers += more;
-    assert storers >= 0;
   }
 
   /** The kernel may have this size already. */
@@ -244,13 +714,6 @@ final class KernelFile {
     padding = 0;
   }
 
-  /** The kernel has pages from earlier opens, in which the file had this size too. */
-  synchronized void onPagesKept(long size) {
-    hasPages = true;
-    metEnd = Math.min(metEnd, size);
-    padding = Math.min(padding, size);
-  }
-
   /** An open with O_TRUNC is about to be answered, or has returned to its program. */
   synchronized void onEmptying(boolean begins) {
     emptying += begins ? 1 : -1;
@@ -265,6 +728,18 @@ final class KernelFile {
       mayFall(0);
     }
     return truncations;
+  }
+
+  /** {@link #onReadEnded} must follow. */
+  synchronized void onReadBegun(PageRequest read) {
+    onRequestOf(read.thread(), true);
+    if (hasTwins()) {
+      reads.onBegun(read);
+    }
+  }
+
+  synchronized void onReadEnded(PageRequest read) {
+    reads.onEnded(read);
   }
 
   /**
@@ -368,6 +843,19 @@ final class KernelFile {
     assert isConsistent();
   }
 
+  /**
+   * A request begins whose size the kernel always takes. Returns its cut.
+   *
+   * @param locked whether the kernel holds the inode's lock
+   */
+  synchronized Flight beginSet(boolean locked, int thread) {
+    answered = null;
+    if (locked) {
+      onInodeLocked(thread, false);
+    }
+    return beginCut(Way.SET, thread);
+  }
+
   /** Called before the home is asked for the size of a cut. */
   synchronized Flight beginCut(Way way, int thread) {
     Flight cut = new Flight(way, ANY, thread);
@@ -409,7 +897,13 @@ final class KernelFile {
     return !flight.taken && flights.contains(flight);
   }
 
-  /** A write has changed pages before its request came. Its growth drops what this doubts. */
+  /** Called first for a write through the pages. Returns whether the size has to be observed. */
+  synchronized boolean beginCachedWrite(PageRequest write) {
+    onInodeLocked(write.thread(), write.offset() >= most);
+    return write.offset() < most && least < Math.min(write.end(), most);
+  }
+
+  /** That write has changed pages before its request came. Its growth drops what this doubts. */
   synchronized void onCachedWrite(long offset, long end, int thread, long now) {
     hasPages = true;
     // It has zeroed the gap from the size that it saw. A READ may have filled that meanwhile.
@@ -426,6 +920,22 @@ final class KernelFile {
     if (least < end && (lowestPadding() < end || refillsLastPage)) {
       doubt(Math.max(offset, least), end);
     }
+    forgetRises();
+  }
+
+  /** Whether a READ of another thread may have put older bytes into that write's pages. */
+  synchronized boolean mayBeRefilled(PageRequest write) {
+    return reads.mayOverlap(write.offset(), write.end(), write.thread());
+  }
+
+  /** Whether that write may hold the page with this byte. */
+  synchronized boolean mayHold(PageRequest write, long offset) {
+    return !reads.isReadDuring(write.request(), offset);
+  }
+
+  /** That write is about to be answered. */
+  synchronized void endCachedWrite() {
+    reads.clear();
   }
 
   /** That write has given its pages new twins. */
@@ -497,8 +1007,11 @@ final class KernelFile {
     assert isConsistent();
   }
 
-  /** The kernel has this size, and will discard the answers of {@link #tryPass}. */
-  synchronized void onObserved(long size) {
+  /**
+   * Looks at the kernel's size, and returns it. It will discard the answers of {@link #tryPass}.
+   */
+  synchronized long observe(LongSupplier sizeInKernel) {
+    long size = sizeInKernel.getAsLong();
     leftOverUntil = Math.max(leftOverUntil, most);
     unprepared = false;
     least = Math.min(size, floor());
@@ -510,6 +1023,7 @@ final class KernelFile {
       }
     }
     assert isConsistent();
+    return size;
   }
 
   /** Called before the pages from the result's offset on are dropped. */

@@ -1,17 +1,17 @@
 package io.regionfs.fuse.cache.pages;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.posix.processes.Processes;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 
 /**
  * Tells whether a descriptor serves a mapping. FUSE reports neither mmap(2) nor a sendfile(2) that
- * finds its pages, so any other descriptor may be one that sends. Thread-safe.
+ * finds its pages, so any other descriptor may be one that sends. Thread-safe, without locks.
  */
 final class MappingEvidence {
   /** Smaller files are not worth a look at the process. */
@@ -23,20 +23,14 @@ final class MappingEvidence {
   /** A program that maps a file may first read its header, or seek to its end. */
   private static final int READS_BEFORE_A_MAPPING = 16;
 
-  /** Whether the descriptor is a cached one. */
-  volatile boolean cached;
-
   private final int opener;
   private volatile boolean seen;
 
   /** While this is positive, the descriptor is expected to map the file as an earlier one did. */
   private final AtomicInteger expectedFor = new AtomicInteger();
 
-  @GuardedBy("this")
-  private long readBytes;
-
-  @GuardedBy("this")
-  private OptionalLong mappedAtFirstRead = OptionalLong.empty();
+  private final AtomicLong readBytes = new AtomicLong();
+  private volatile OptionalLong mappedAtFirstRead = OptionalLong.empty();
 
   MappingEvidence(int opener) {
     this.opener = opener;
@@ -45,10 +39,6 @@ final class MappingEvidence {
   /** Whether a mapping was seen, or is expected. Does not wait. */
   boolean isMapped() {
     return seen || expectedFor.get() > 0;
-  }
-
-  boolean isSeen() {
-    return seen;
   }
 
   void onSeen() {
@@ -67,15 +57,18 @@ final class MappingEvidence {
   }
 
   /** Called before the kernel gets pages through a cached descriptor. */
-  synchronized void onRead(int bytes, long fileBytes) {
+  void onRead(int bytes, long fileBytes) {
     if (fileBytes >= LEAST_BYTES) {
-      if (readBytes == 0) {
+      long before = readBytes.getAndUpdate(read -> Math.min(fileBytes, read + bytes));
+      long after = Math.min(fileBytes, before + bytes);
+      if (before == 0) {
         mappedAtFirstRead = Processes.mappedFileBytes(opener);
       }
-      long before = readBytes;
-      readBytes = Math.min(fileBytes, readBytes + bytes);
-      if (!seen && before >= LEAST_BYTES && Long.highestOneBit(readBytes) > before) {
-        seen = hasGrownWithReads();
+      if (!seen
+          && before >= LEAST_BYTES
+          && Long.highestOneBit(after) > before
+          && hasGrownWithReads()) {
+        seen = true;
       }
     }
   }
@@ -106,9 +99,10 @@ final class MappingEvidence {
   }
 
   /** A process that hides its mappings still shows how many pages they hold. */
-  private synchronized boolean hasGrownWithReads() {
-    return mappedAtFirstRead.isPresent()
-        && Processes.mappedFileBytes(opener).orElse(0) - mappedAtFirstRead.getAsLong()
-            >= Math.max(LEAST_BYTES, readBytes / 2);
+  private boolean hasGrownWithReads() {
+    OptionalLong first = mappedAtFirstRead;
+    return first.isPresent()
+        && Processes.mappedFileBytes(opener).orElse(0) - first.getAsLong()
+            >= Math.max(LEAST_BYTES, readBytes.get() / 2);
   }
 }

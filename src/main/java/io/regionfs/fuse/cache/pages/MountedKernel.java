@@ -1,19 +1,22 @@
 package io.regionfs.fuse.cache.pages;
 
 import io.regionfs.data.Changes.Range;
-import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.fuse.cache.own.OwnCalls;
 import io.regionfs.fuse.cache.own.OwnDescriptors;
 import io.regionfs.fuse.cache.own.WriteBacks;
 import io.regionfs.model.Attributes;
-import io.regionfs.model.RegionStat;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.KernelRelease;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.processes.Processes;
 import io.regionfs.posix.processes.ThreadState;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -27,7 +30,9 @@ import org.jspecify.annotations.Nullable;
  * calls statx(2) on its own mount, and answers that request here. Thread-safe.
  */
 final class MountedKernel {
-  private final FileSystem fileSystem;
+  private static final boolean ZEROES_AT_WRITE_BACK =
+      KernelRelease.of(Path.of("/")).map(release -> release.isAtLeast(6, 17)).orElse(true);
+
   private final PageInvalidator pages;
   private final KernelNotifier notifier;
   private final OwnCalls ownCalls;
@@ -38,13 +43,8 @@ final class MountedKernel {
   private final Map<Integer, Supplier<Attributes>> answers = new ConcurrentHashMap<>();
 
   MountedKernel(
-      FileSystem fileSystem,
-      PageInvalidator pages,
-      KernelNotifier notifier,
-      OwnCalls ownCalls,
-      WriteBacks writeBacks) {
+      PageInvalidator pages, KernelNotifier notifier, OwnCalls ownCalls, WriteBacks writeBacks) {
     this.writeBacks = writeBacks;
-    this.fileSystem = fileSystem;
     this.pages = pages;
     this.notifier = notifier;
     this.ownCalls = ownCalls;
@@ -63,42 +63,41 @@ final class MountedKernel {
     return ownCalls.includes(thread);
   }
 
-  static Attributes withSize(Attributes file, long size) {
-    return file.size() == size
-        ? file
-        : file.with(new RegionStat(size, file.allocatedBytes(), file.mtime(), file.ctime()));
-  }
-
   final class OfFile implements Kernel {
-    private final CachedFile file;
+    private final InodeId file;
 
-    OfFile(CachedFile file) {
+    OfFile(InodeId file) {
       this.file = file;
     }
 
     @Override
-    public void mayBeZeroed(long from, long to) {
-      fileSystem.keptPages().onMayBeZeroed(file.inode, from, to);
+    public boolean zeroesAtWriteBack() {
+      return ZEROES_AT_WRITE_BACK;
     }
 
     @Override
     public void drop(long from, long to) {
-      pages.dropStale(file.inode.value(), from, to == KernelFile.ANY && from < to ? to : to - from);
+      pages.dropStale(file.value(), from, to == KernelFile.ANY && from < to ? to : to - from);
+    }
+
+    @Override
+    public void dropAllAndAwaitWriteBacks() {
+      pages.drop(file.value(), 0, Long.MAX_VALUE);
     }
 
     @Override
     public void raise(long size) {
-      pages.raiseSize(file.inode.value(), size);
+      pages.raiseSize(file.value(), size);
     }
 
     @Override
     public void discardAnswers() {
-      boolean unused = notifier.dropAttributes(file.inode.value());
+      boolean unused = notifier.dropAttributes(file.value());
     }
 
     @Override
     public boolean tryAwaitWriteBack(long offset) {
-      return writeBacks.tryAwait(file.inode, new Range(offset, offset + 1));
+      return writeBacks.tryAwait(file, new Range(offset, offset + 1));
     }
 
     @Override
@@ -114,12 +113,12 @@ final class MountedKernel {
     }
 
     private Reach openAndRun(Consumer<Inode> work) {
-      int descriptor = ownCalls.openFile(file.inode);
+      int descriptor = ownCalls.openFile(file);
       if (descriptor < 0) {
         return descriptor == OwnCalls.LATE ? Reach.LATE : Reach.IMPOSSIBLE;
       }
       try {
-        work.accept(new Opened(file, descriptor));
+        work.accept(new Opened(descriptor));
         return Reach.DONE;
       } finally {
         descriptors.close(descriptor);
@@ -147,17 +146,21 @@ final class MountedKernel {
     }
 
     @Override
+    public void sleep(Duration time) {
+      SystemEnvironment.ofProcess()
+          .sleep(time, FsException.interruptedWhile("the kernel's size was lowered"));
+    }
+
+    @Override
     public boolean await(CompletableFuture<?> future, long nanos) {
       return SystemEnvironment.ofProcess().awaitUninterruptibly(future, nanos);
     }
   }
 
   private final class Opened implements Kernel.Inode {
-    private final CachedFile file;
     private final int descriptor;
 
-    Opened(CachedFile file, int descriptor) {
-      this.file = file;
+    Opened(int descriptor) {
       this.descriptor = descriptor;
     }
 
@@ -167,13 +170,23 @@ final class MountedKernel {
     }
 
     @Override
-    public Runnable asking(LongSupplier size, int attempts) {
-      Attributes told = file.toldOrAsked(fileSystem);
+    public long observeFor(KernelFile state) {
+      long[] size = new long[1];
+      // A restart stops the thread here, and not while it holds the file's monitor.
+      descriptors.whileOpen(() -> size[0] = state.observe(this::size));
+      return size[0];
+    }
+
+    @Override
+    public Runnable asking(Attributes told, LongSupplier size, int attempts) {
       int own = descriptors.duplicate(descriptor);
       return () -> {
         int self = LibC.INSTANCE.gettid();
         answers.put(
-            self, () -> withSize(told, Math.min(descriptors.known(own).size(), size.getAsLong())));
+            self,
+            () ->
+                PageKeeper.withSize(
+                    told, Math.min(descriptors.known(own).size(), size.getAsLong())));
         try {
           var unused = descriptors.refresh(own, attempts, OwnDescriptors.Stat::equals);
         } finally {

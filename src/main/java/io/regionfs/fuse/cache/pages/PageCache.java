@@ -7,6 +7,7 @@ import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.fuse.cache.own.KernelInodes;
 import io.regionfs.fuse.cache.own.OwnCalls;
 import io.regionfs.fuse.cache.own.WriteBacks;
+import io.regionfs.fuse.cache.pages.KernelFile.Open;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,13 +33,13 @@ import org.jspecify.annotations.Nullable;
  * attributes unless it has valid ones. So one rule is enough:
  *
  * <p><b>While a file has cached descriptors, the kernel has valid attributes only if the pages are
- * current. Otherwise the node drops the pages before it answers the GETATTR of a read.</b> Of
- * {@link MappedPages} it drops the outdated ones.
+ * current. Otherwise the node drops the pages before it answers the GETATTR of a read.</b> Of a
+ * large mapping it drops the outdated ones.
  *
  * <p>Attributes are valid no longer than the lease, so the rule also holds if the node is stopped
  * or cut off.
  *
- * <p>The {@linkplain CachedFile#hasFinalPages final pages} of an open sealed file are never
+ * <p>The {@linkplain KernelFile#hasFinalPages final pages} of an open sealed file are never
  * dropped.
  *
  * <p>Before Linux 6.6, only cached descriptors can have shared mappings. There every open that can
@@ -54,7 +56,7 @@ public final class PageCache {
   private final FileSystem fileSystem;
   private final Consumer<InodeId> dropAttributes;
   private final CachedFiles files;
-  private final Revalidation revalidation;
+  private final MountedKernel kernel;
   private final UnleasedFiles unleased;
   private final Prefetcher prefetcher = new Prefetcher();
   private final LongAdder hits = new LongAdder();
@@ -79,12 +81,10 @@ public final class PageCache {
       WriteBacks writeBacks,
       Consumer<InodeId> dropAttributes) {
     this.fileSystem = fileSystem;
-
     this.dropAttributes = dropAttributes;
-    MountedKernel kernel = new MountedKernel(fileSystem, pages, notifier, ownCalls, writeBacks);
-    this.files = new CachedFiles(kernel);
-    this.revalidation = new Revalidation(fileSystem, files, kernel);
-    this.unleased = new UnleasedFiles(fileSystem, pages, revalidation, this::isOnlyMapped);
+    this.kernel = new MountedKernel(pages, notifier, ownCalls, writeBacks);
+    this.files = new CachedFiles(fileSystem, kernel);
+    this.unleased = new UnleasedFiles(fileSystem, this::isOnlyMapped);
   }
 
   /**
@@ -103,10 +103,6 @@ public final class PageCache {
     inodes = ofTheMount;
   }
 
-  public Revalidation sizes() {
-    return revalidation;
-  }
-
   public Counts counts() {
     return new Counts(enabled, hits.sum(), misses.sum(), recalls.sum());
   }
@@ -120,9 +116,7 @@ public final class PageCache {
    */
   public Descriptor open(
       InodeId inode, OpenFile file, int flags, @Nullable Attributes created, int thread) {
-
-    boolean write = (flags & LibC.O_ACCMODE) != 0;
-    Descriptor descriptor = new Descriptor(files.open(inode, write, thread), file, flags, thread);
+    Descriptor descriptor = new Descriptor(inode, new Open(file, flags, thread));
     try {
       descriptor.begin(flags, created, thread);
     } catch (RuntimeException e) {
@@ -137,14 +131,9 @@ public final class PageCache {
    * are not current.
    */
   public Descriptor resume(HandleRecords.File known, OpenFile file) {
-
     Descriptor descriptor =
-        new Descriptor(
-            files.open(known.inode(), known.isWritten(), known.thread()),
-            file,
-            known.flags(),
-            known.thread());
-    descriptor.state.size.onInherited();
+        new Descriptor(known.inode(), new Open(file, known.flags(), known.thread()));
+    descriptor.state.onInherited();
     descriptor.cached = known.cached();
     if (known.cached() || (enabled && !known.isWritten() && !isDirect(known.flags()))) {
       descriptor.becomeReader();
@@ -165,13 +154,11 @@ public final class PageCache {
 
   /** One open file, as far as pages are concerned. */
   public final class Descriptor {
-    private final CachedFile state;
+    private final PageKeeper keeper;
+    private final KernelFile state;
+    private final Open open;
     private final OpenFile file;
-    private final MappingEvidence evidence;
-    private final boolean write;
-    private final boolean stores;
     private final AtomicBoolean emptying = new AtomicBoolean();
-    private volatile boolean reader;
 
     /** To be run once the kernel has dropped all pages to finish the open. */
     private volatile @Nullable Runnable whenDropped;
@@ -187,29 +174,22 @@ public final class PageCache {
     /** The generation in which the kernel drops all pages to finish the open. */
     private volatile long droppedIn = NO_GENERATION;
 
-    private Descriptor(CachedFile state, OpenFile file, int flags, int thread) {
-      this.evidence = new MappingEvidence(thread);
-      this.state = state;
-      this.file = file;
-      this.write = (flags & LibC.O_ACCMODE) != 0;
-      this.stores = (flags & LibC.O_ACCMODE) == LibC.O_RDWR;
-      this.keepsPages = file.keepsPages() && (!stores || state.size.hasTwins());
-      if ((flags & LibC.O_WRONLY) == 0) {
-        state.size.readable = true;
-      }
-      if (stores) {
-        state.setStorer(file, true);
-      }
+    private Descriptor(InodeId inode, Open open) {
+      this.keeper = files.open(inode, open);
+      this.state = keeper.state;
+      this.open = open;
+      this.file = open.file;
+      this.keepsPages = file.keepsPages() && !state.lacksTwinsFor(open);
     }
 
     /** A request has come through this descriptor, so its open has returned. */
     private void onUsed() {
       if (beginsSealedPages) {
         beginsSealedPages = false;
-        state.sealedPages = true;
+        state.onPagesFinal();
       }
       if (emptying.get() && emptying.getAndSet(false)) {
-        state.size.onEmptying(false);
+        state.onEmptying(false);
       }
     }
 
@@ -218,113 +198,100 @@ public final class PageCache {
         onChanged();
       }
       if (created == null) {
-        state.size.onRequestOf(thread, false);
+        state.onRequestOf(thread, false);
         if ((flags & LibC.O_TRUNC) != 0) {
           emptying.set(true);
-          state.size.onEmptying(true);
+          state.onEmptying(true);
         }
       }
-      long since = state.size.begin(false);
+      long since = state.begin(false);
       long generation = state.generation();
-      ExtentSet left = state.leftPages.getAndSet(null);
+      ExtentSet left = state.takeLeftPages();
       boolean mapped =
           created == null
               && (flags & LibC.O_TRUNC) == 0
               && !file.isSealed()
-              && ((stores && left != null) || revalidation.mapped.areFollowed(state));
+              && ((open.stores && left != null) || keeper.isFollowed());
       boolean always = (!mapsDirectFiles || (mapped && enabled)) && isMappable(flags);
-      boolean leased = created == null && (!always || fileSystem.leasedNanos(state.inode) > 0);
+      boolean leased = created == null && (!always || fileSystem.leasedNanos(keeper.inode) > 0);
       Attributes known = choose(always, flags, created);
       // Without a lease, another host may have shortened the file since the kernel asked.
       boolean exact = created != null || (cached && leased && generation == state.generation());
       if (known != null && exact) {
-        state.size.mayBe(known.size());
-        if (stores && created == null) {
-          state.keeper.raise(known.size(), since); // cheaper than to observe it at the first READ
+        state.mayBe(known.size());
+        if (open.stores && created == null) {
+          keeper.raise(known.size(), since); // cheaper than to observe it at the first READ
         }
-      } else if (cached || (stores && state.size.least() == 0)) {
-        state.size.mayBe(KernelFile.ANY);
+      } else if (cached || (open.stores && state.least() == 0)) {
+        state.mayBe(KernelFile.ANY);
       }
-      if (cached && enabled && exact && known != null && !write) {
+      if (cached && enabled && exact && known != null && !open.writes) {
         resumePages(known, generation);
       }
       // Pages that were read while nobody could change them have no twins.
-      boolean current = !write && revalidation.isTrusted(state);
+      boolean current = !open.writes && keeper.isTrusted();
       boolean sealed = known != null && known.isSealed() && !known.hasOrigin();
       if (sealed && current) {
-        state.sealedPages = true;
+        state.onPagesFinal();
       }
       keepsPages |= current || state.hasFinalPages();
       boolean updated = mapped && !keepsPages && tryUpdate(left, thread);
       keepsPages |= updated;
       if (cached && keepsPages && (mapped || left != null)) {
-        evidence.expect(); // the mapping may find all its pages, and send no READ
+        open.evidence.expect(); // the mapping may find all its pages, and send no READ
       }
       if (!keepsPages && !file.isSealed()) {
-        whenDropped = fileSystem.keptPages().onDroppingAll(state.inode);
+        whenDropped = fileSystem.keptPages().onDroppingAll(keeper.inode);
       }
       beginsSealedPages = sealed && !keepsPages;
       if (cached && current) {
         hits.increment();
         if (known != null && !known.isSealed()) {
-          fileSystem.keptPages().onEarlierKept(state.inode, known.size());
+          fileSystem.keptPages().onEarlierKept(keeper.inode, known.size());
         }
         file.markRead();
       } else if (cached && !updated) {
         misses.add(enabled ? 1 : 0);
         droppedIn = leased ? generation : NO_GENERATION;
       }
-      if (cached && (!leased || !exact || updated || state.neverCurrent)) {
-        dropAttributes.accept(state.inode);
+      if (cached && (!leased || !exact || updated || state.isUntrusted())) {
+        dropAttributes.accept(keeper.inode);
       }
     }
 
     private boolean tryUpdate(@Nullable ExtentSet left, int thread) {
-      return stores
-          ? revalidation.tryUpdateToStore(state, left, thread)
-          : fileSystem.keptPages().tryUpdate(state.inode);
+      return open.stores
+          ? keeper.tryUpdateToStore(left, thread)
+          : fileSystem.keptPages().tryUpdate(keeper.inode);
     }
 
     /** A READ through this descriptor is for a mapping. */
     public void onMapped() {
-      if (!evidence.isSeen() && !file.isSealed()) {
-        evidence.onSeen();
-        state.evidence.add(evidence);
+      if (!file.isSealed()) {
+        open.evidence.onSeen();
       }
     }
 
-    /** The kernel writes back stores into a mapping, up to this offset. */
+    /** As {@link KernelFile#onWriteBack}. */
     public void onStores(long end) {
-      state.wasStoredInto = true;
-      state.zeroed.onWriteBack(end);
+      state.onWriteBack(end);
     }
 
-    /** As {@link ZeroedWrites#mustBeRepeated}. */
-    public boolean mustBeRepeated(PageRequest write, long bytes) {
-      boolean mapped = state.wasStoredInto || state.isMapped();
-      return state.zeroed.mustBeRepeated(write, bytes, ZeroedWrites.KERNEL_ZEROES && mapped);
-    }
-
-    /** Called for an FSYNC, which the kernel sends under the inode's lock. */
+    /** As {@link KernelFile#onSynced}. */
     public void onSynced() {
-      state.zeroed.onInodeLocked();
+      state.onSynced();
     }
 
-    /** Called before the answer to a close or a lock, which may have written pages back. */
+    /** As {@link KernelFile#onCallOf}. */
     public void onCallEnds(int thread) {
-      state.zeroed.onCallOf(thread);
+      state.onCallOf(thread);
     }
 
     private void resumePages(Attributes known, long generation) {
-      state.sealed = known.isSealed();
       keepsPages |= known.hasOrigin(); // such an inode never had other bytes
       long version = PageVersions.of(known, fileSystem.lossEpoch());
-      if (state.trySetVersion(version, generation)
-          && !state.isCurrent()
-          && files.versions.has(state.inode, version)) {
-        state.size.onPagesKept(known.size());
-        state.confirm(generation);
-      }
+      state.onVersionSeen(
+          known, version, generation, () -> files.versions.has(keeper.inode, version));
     }
 
     /**
@@ -338,18 +305,19 @@ public final class PageCache {
       cached = always;
       try {
         if (always) {
-          known = created != null ? created : fileSystem.attributes(state.inode);
+          known = created != null ? created : fileSystem.attributes(keeper.inode);
           if (!enabled || fileSystem.changesUnderLeases(known)) {
             state.distrust();
           }
         } else if (enabled
             && created == null
             && !isDirect(flags)
-            && !(write && files.wasStreamed(state.inode))) {
+            && !(open.writes && files.wasStreamed(keeper.inode))) {
           known = leasedAttributes();
           // Most files that are opened empty for writing are about to be filled.
-          cached = known != null && fileSystem.isCacheable(known) && !(write && known.size() == 0);
-          follows = known == null && !write;
+          cached =
+              known != null && fileSystem.isCacheable(known) && !(open.writes && known.size() == 0);
+          follows = known == null && !open.writes;
         }
       } catch (FsException e) { // reads will report it
         if (e.errno() == Errno.EINTR) {
@@ -372,10 +340,11 @@ public final class PageCache {
     /** Null without a lease. A writer gets one by asking, if it is the only one. */
     private @Nullable Attributes leasedAttributes() {
       Attributes found =
-          (write && !fileSystem.isHeld(state.inode)) || fileSystem.leasedNanos(state.inode) > 0
-              ? fileSystem.attributes(state.inode)
+          (open.writes && !fileSystem.isHeld(keeper.inode))
+                  || fileSystem.leasedNanos(keeper.inode) > 0
+              ? fileSystem.attributes(keeper.inode)
               : null;
-      return fileSystem.leasedNanos(state.inode) > 0 ? found : null;
+      return fileSystem.leasedNanos(keeper.inode) > 0 ? found : null;
     }
 
     /** Whether reads go through the page cache. */
@@ -395,7 +364,7 @@ public final class PageCache {
         state.confirm(generation);
         droppedIn = NO_GENERATION;
       }
-      return revalidation.isTrusted(state);
+      return keeper.isTrusted();
     }
 
     /** Counts a read of current pages. After many small ones, the kernel reads the whole file. */
@@ -405,8 +374,7 @@ public final class PageCache {
           && cached
           && bytes <= Prefetcher.SMALL_READ_BYTES
           && Prefetcher.isDue(state)) {
-        prefetcher.start(
-            mounted, state, () -> state.readers() > 1 && revalidation.isTrusted(state));
+        prefetcher.start(mounted, keeper, () -> state.readers() > 1 && keeper.isTrusted());
       }
     }
 
@@ -418,9 +386,8 @@ public final class PageCache {
       if (!cached || isCurrent()) {
         return null;
       }
-      var unused = state.toldOrAsked(fileSystem);
-      evidence.onReadCall();
-      revalidation.correctForRead(state, file, thread);
+      open.evidence.onReadCall();
+      keeper.correctForRead(file, thread);
       dropLater();
       return state.told();
     }
@@ -435,16 +402,16 @@ public final class PageCache {
         whenDropped = null;
         dropped.run();
       }
-      if (!reader && enabled) {
+      if (!open.isReader() && enabled) {
         becomeReader();
       }
-      if (cached && state.sealed) {
-        state.noteVersionIn(files.versions); // for opens that come before the close
+      if (cached && state.isSealed()) {
+        state.noteVersionIn(files.versions, keeper.inode); // for opens that come before the close
       } else if (cached) {
-        evidence.onRead(read.length(), state.size.most());
+        open.evidence.onRead(read.length(), state.most());
       }
       Errno refusal =
-          state.keeper.read(
+          keeper.read(
               read,
               sink -> file.readPages(read.offset(), read.length(), out.staging(), sink),
               () -> file.stat().size(),
@@ -454,16 +421,9 @@ public final class PageCache {
       }
     }
 
-    private synchronized void becomeReader() {
-      if (!reader) {
-        reader = true;
-        if (cached) {
-          evidence.cached = true;
-          state.evidence.add(evidence);
-        }
-        state.addReader(file, cached, write);
-        unleased.update(state);
-      }
+    private void becomeReader() {
+      state.onReading(open, cached);
+      unleased.update(keeper);
     }
 
     /**
@@ -471,8 +431,8 @@ public final class PageCache {
      * they follow the changes.
      */
     public void dropLater() {
-      if (cached && !revalidation.mapped.areFollowed(state)) {
-        unleased.willRead(state);
+      if (cached && !keeper.isFollowed()) {
+        unleased.willRead(keeper);
       }
     }
 
@@ -481,85 +441,111 @@ public final class PageCache {
      * earlier, so they have to reach the home first. Waits as {@link PageInvalidator#drop} does.
      */
     public void beforeDirect(long offset, long length) {
-      if (!mapsDirectFiles && !cached && state.hasCachedWriters()) {
+      if (!mapsDirectFiles && !cached && state.hasCachedStorers()) {
         file.dropPages(offset, length);
       }
     }
 
     /** Called before the answer to such a write, so that mappings show its bytes. Waits too. */
     public void afterDirectWrite(long offset, long length) {
-      if (state.size.hasPages()) {
-        state.kernel.drop(offset, offset + length);
+      if (state.hasPages()) {
+        keeper.kernel.drop(offset, offset + length);
       }
     }
 
     /** Called first for a request that changes bytes. The result answers it. */
-    public SizeKeeper beforeChange(int thread, boolean throughPages) {
+    public PageKeeper beforeChange(int thread, boolean throughPages) {
       onUsed();
       if (!throughPages) {
-        state.size.onInodeLocked(thread, true);
+        state.onInodeLocked(thread, true);
       }
-      return state.keeper;
+      return keeper;
     }
 
     /** Counts a large cached write. After many, the file's next opens for writing are direct. */
     public void streamed(int bytes) {
       streamedBytes.add(bytes);
       if (streamedBytes.sum() >= STREAMED_BYTES) {
-        files.streamed(state.inode);
+        files.streamed(keeper.inode);
       }
     }
 
     /** This host has changed bytes, or tried to. Does not wait. */
     public void onChanged() {
       if (state.revoke()) {
-        dropAttributes.accept(state.inode);
+        dropAttributes.accept(keeper.inode);
       }
     }
 
     /** The thread is about to take or release a lock. */
     public void locking(int thread) {
-      state.usedBy(thread);
-      if (!write) {
+      state.onUsedBy(thread);
+      if (!open.writes) {
         boolean unused = isCurrent(); // the lock need not drop what the open has dropped
       }
     }
 
-    /** A lock is granted. A mapping would raise SIGBUS or lose stores beyond an outdated size. */
+    /** As {@link PageKeeper#acquireSize}. */
     public void onLocked(int thread) {
-      if (state.size.hasPages()) {
-        boolean leased = fileSystem.leasedNanos(state.inode) > 0;
-        if (!leased || !state.sizeFollowed) {
-          long generation = state.generation();
-          boolean followed = revalidation.followSize(state.inode, file, thread);
-          state.onSizeFollowed(leased && followed ? generation : NO_GENERATION);
-        }
-        state.size.forgetRises();
-      }
+      keeper.acquireSize(file, thread);
     }
 
     public void close() {
       beginsSealedPages = false; // the open may have failed
       onUsed();
-      if (evidence.isMapped()) {
-        revalidation.mapped.beforeUnmapped(state);
+      keeper.close(open);
+      if (open.isReader()) {
+        unleased.update(keeper);
       }
-      state.evidence.remove(evidence);
-      if (reader || stores) {
-        state.revalidation.lock();
-        try {
-          if (stores) {
-            state.setStorer(file, false);
-          }
-          state.removeReader(file, cached, write);
-        } finally {
-          state.revalidation.unlock();
-        }
-        unleased.update(state);
-      }
-      state.closed(write);
-      files.release(state);
+      files.release(keeper);
     }
+  }
+
+  /** The answer to a GETATTR of this thread if the node has caused it; otherwise null. */
+  public @Nullable Attributes imposedBy(int thread) {
+    return kernel.answerFor(thread);
+  }
+
+  /** Called before the kernel gets attributes that it may discard. May drop pages. */
+  public void beforeAttributes(Attributes attributes, int thread) {
+    PageKeeper file = files.find(attributes.inode());
+    if (file == null) {
+      return;
+    }
+    if (file.state.isOpen()) {
+      file.beforeAttributes(attributes, thread);
+    } else if (file.state.canLeftPagesStay(attributes) && !kernel.isOwn(thread)) {
+      file.kernel.discardAnswers(); // the node itself asks only so that the kernel takes the answer
+    } else if (file.state.takeLeftPages() != null) {
+      files.release(file);
+    }
+  }
+
+  /** Runs a request that may make the file longer. Meanwhile no size is trusted. */
+  public void whileChanging(InodeId inode, Runnable request) {
+    files.whileChanging(inode, file -> request.run());
+  }
+
+  /** As {@link PageKeeper#set}. */
+  public void set(
+      InodeId inode,
+      boolean locked,
+      boolean truncates,
+      int thread,
+      Supplier<Attributes> change,
+      Consumer<Attributes> answer) {
+    files.whileChanging(inode, file -> file.set(locked, truncates, thread, change, answer));
+  }
+
+  /** Raises the kernel's size to the file's while a SETATTR waits, which then gets an error. */
+  public void beforeRefusedSet(Attributes current) {
+    files.whileChanging(current.inode(), file -> file.raiseInResize(current.size(), true));
+  }
+
+  /** As {@link PageKeeper#tryFollowSize}, also for a file that is passed through. */
+  public void followSize(InodeId inode, OpenFile open, int thread) {
+    PageKeeper known = files.find(inode);
+    boolean unused = (known != null ? known : files.create(inode)).tryFollowSize(open, thread);
   }
 
   /**
@@ -575,8 +561,8 @@ public final class PageCache {
    * only its own requests change them.
    */
   public boolean isCurrent(InodeId inode) {
-    CachedFile file = files.find(inode);
-    return file != null && file.hasCachedReaders() && revalidation.isTrusted(file);
+    PageKeeper file = files.find(inode);
+    return file != null && file.state.hasCachedReaders() && file.isTrusted();
   }
 
   /**
@@ -589,44 +575,44 @@ public final class PageCache {
 
   /** See {@link FileSystem.ForgetListener#isMapped}. */
   public boolean isMapped(InodeId inode) {
-    CachedFile file = files.find(inode);
-    return file != null && file.isMapped();
+    PageKeeper file = files.find(inode);
+    return file != null && file.state.isMapped();
   }
 
-  /** As {@link CachedFile#hasFinalPages}. */
+  /** As {@link KernelFile#hasFinalPages}. */
   public boolean hasFinalPages(InodeId inode) {
-    CachedFile file = files.find(inode);
-    return file != null && file.hasFinalPages();
+    PageKeeper file = files.find(inode);
+    return file != null && file.state.hasFinalPages();
   }
 
   /** The rule of this class. The caller has checked the lease. */
   public boolean allowsValidAttributes(InodeId inode) {
-    CachedFile file = files.find(inode);
-    return file == null || !file.hasCachedReaders() || file.isCurrent();
+    PageKeeper file = files.find(inode);
+    return file == null || file.state.allowsValidAttributes();
   }
 
   /** See {@link FileSystem.ForgetListener#needsRefresh}. */
   public boolean needsRefresh(InodeId inode) {
-    CachedFile file = files.find(inode);
+    PageKeeper file = files.find(inode);
     KernelInodes mounted = inodes;
-    if (file != null && file.hasFinalPages()) {
+    if (file != null && file.state.hasFinalPages()) {
       return false;
     }
-    if (file == null || mounted == null || !revalidation.isTrusted(file)) {
+    if (file == null || mounted == null || !file.isTrusted()) {
       return true;
     }
-    if (!file.isWritable()) {
+    if (!file.state.isWritable()) {
       return false;
     }
-    List<Integer> users = file.users();
+    List<Integer> users = file.state.users();
     return users.isEmpty() || users.stream().anyMatch(user -> mounted.mayBeMappedBy(user, inode));
   }
 
-  private boolean isOnlyMapped(CachedFile file) {
+  private boolean isOnlyMapped(PageKeeper file) {
     KernelInodes mounted = inodes;
     return mounted != null
         && MappingEvidence.areAllMapped(
-            file.evidence.stream().filter(one -> one.cached).toList(),
+            file.state.evidenceOfCachedReaders(),
             thread -> mounted.countMappingsBy(thread, file.inode));
   }
 
@@ -635,23 +621,22 @@ public final class PageCache {
    *
    * @return the file if cached descriptors still reach its pages; otherwise null
    */
-  private @Nullable CachedFile revoke(@Nullable CachedFile file) {
+  private @Nullable PageKeeper revoke(@Nullable PageKeeper file) {
     if (file == null) {
       return null;
     }
-    boolean wasCurrent = file.revoke();
-    file.sizeFollowed = false;
+    boolean wasCurrent = file.state.onLeaseEnded();
     recalls.add(wasCurrent ? 1 : 0);
     unleased.revoked(file);
     files.removeIfClosed(file.inode);
-    return wasCurrent && file.hasCachedReaders() ? file : null;
+    return wasCurrent && file.state.hasCachedReaders() ? file : null;
   }
 
   /** The lease has ended because of this node's own command. Does not wait. */
   public void revoke(InodeId inode) {
-    CachedFile open = revoke(files.find(inode));
+    PageKeeper open = revoke(files.find(inode));
     files.versions.onLeaseEnded(inode);
-    if (open != null && !revalidation.mapped.areFollowed(open)) {
+    if (open != null && !open.isFollowed()) {
       unleased.willRead(open);
     }
   }
@@ -664,7 +649,7 @@ public final class PageCache {
 
   /** The lease has ended, and another host may write the file next. Waits for a moment at most. */
   public void recall(InodeId inode) {
-    CachedFile open = revoke(files.find(inode));
+    PageKeeper open = revoke(files.find(inode));
     files.versions.onLeaseEnded(inode);
     if (open != null) {
       unleased.drop(List.of(open));
@@ -674,7 +659,7 @@ public final class PageCache {
   /** As {@link #recall}, for all files. */
   public void recallAll() {
     files.versions.forgetAll();
-    List<CachedFile> open = files.all().stream().filter(file -> revoke(file) != null).toList();
+    List<PageKeeper> open = files.all().stream().filter(file -> revoke(file) != null).toList();
     files.versions.forgetAll(); // of files that were closed meanwhile
     if (!open.isEmpty()) {
       unleased.drop(open);

@@ -32,18 +32,18 @@ final class Prefetcher {
   private final Semaphore running = new Semaphore(2);
 
   /** Counts a small read. Returns true when the whole file has just become worth reading. */
-  static boolean isDue(CachedFile file) {
+  static boolean isDue(KernelFile file) {
     Attributes known = file.told();
     if (known != null && known.isSealed()) {
       return false; // its cached replica decides what is worth fetching
     }
-    long size = file.size.most();
-    return file.misses.incrementAndGet() == Math.max(LEAST_MISSES, size / BYTES_PER_MISS)
+    long size = file.most();
+    return file.countMiss() == Math.max(LEAST_MISSES, size / BYTES_PER_MISS)
         && size <= (file.isWritable() ? MOST_WRITABLE_BYTES : MOST_BYTES);
   }
 
   /** Reads the file in another thread, for as long as it is wanted. */
-  void start(KernelInodes inodes, CachedFile file, BooleanSupplier wanted) {
+  void start(KernelInodes inodes, PageKeeper file, BooleanSupplier wanted) {
     if (running.tryAcquire()) {
       DaemonThreads.execute(
           () -> {
@@ -51,16 +51,16 @@ final class Prefetcher {
               inodes.descriptors.whileOpen(() -> read(inodes, file, wanted));
             } finally {
               running.release();
-              file.misses.set(0); // further ones show that the kernel has dropped the pages
+              file.state.forgetMisses(); // further ones show that the kernel has dropped the pages
             }
           },
           "fuse-prefetch");
     } else {
-      file.misses.set(0);
+      file.state.forgetMisses();
     }
   }
 
-  private static void read(KernelInodes inodes, CachedFile file, BooleanSupplier wanted) {
+  private static void read(KernelInodes inodes, PageKeeper file, BooleanSupplier wanted) {
     int path = inodes.openFile(file.inode);
     if (path < 0) {
       return;
@@ -73,7 +73,7 @@ final class Prefetcher {
     }
     long oneByte = Memory.allocate(1);
     try {
-      for (long at = 0; at < file.size.most() && wanted.getAsBoolean(); at += PIECE_BYTES) {
+      for (long at = 0; at < file.state.most() && wanted.getAsBoolean(); at += PIECE_BYTES) {
         long unused = descriptors.call(Syscalls.READAHEAD, descriptor, at, PIECE_BYTES, 0);
         long earlier = at - (PIECES_IN_FLIGHT - 1) * PIECE_BYTES;
         if (earlier >= 0

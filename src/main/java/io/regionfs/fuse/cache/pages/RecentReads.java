@@ -1,27 +1,21 @@
 package io.regionfs.fuse.cache.pages;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
  * The READs of a file's pages since its last write through the pages. The kernel unlocks a page
  * before it sends the WRITE. If the page is dropped then, another thread can fill it with the old
- * bytes. Thread-safe.
+ * bytes. A part of {@link KernelFile}, whose monitor guards it.
  */
 final class RecentReads {
   private static final int MOST = 32;
 
-  @GuardedBy("this")
   private final List<PageRequest> recent = new ArrayList<>(0);
-
-  @GuardedBy("this")
   private final List<PageRequest> running = new ArrayList<>(0);
-
-  @GuardedBy("this")
   private boolean incomplete;
 
-  synchronized void onBegun(PageRequest read) {
+  void onBegun(PageRequest read) {
     running.add(read);
     if (recent.size() == MOST) {
       recent.remove(0);
@@ -30,12 +24,12 @@ final class RecentReads {
     recent.add(read);
   }
 
-  synchronized void onEnded(PageRequest read) {
+  void onEnded(PageRequest read) {
     running.remove(read);
   }
 
   /** Whether another thread may have read a page of this range. */
-  synchronized boolean mayOverlap(long from, long to, int thread) {
+  boolean mayOverlap(long from, long to, int thread) {
     for (PageRequest read : recent) {
       if (read.overlaps(from, to) && (thread == 0 || read.thread() != thread)) {
         return true;
@@ -45,13 +39,13 @@ final class RecentReads {
   }
 
   /** Whether a READ shows that this request does not hold the page with this byte. */
-  synchronized boolean isReadDuring(long request, long offset) {
+  boolean isReadDuring(long request, long offset) {
     return running.stream().anyMatch(read -> read.overlaps(offset, offset + 1))
         || recent.stream()
             .anyMatch(read -> read.request() > request && read.overlaps(offset, offset + 1));
   }
 
-  synchronized void clear() {
+  void clear() {
     recent.clear();
     incomplete = false;
   }

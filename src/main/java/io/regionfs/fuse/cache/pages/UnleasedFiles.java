@@ -1,7 +1,6 @@
 package io.regionfs.fuse.cache.pages;
 
 import io.regionfs.fs.FileSystem;
-import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.model.FsException;
 import io.regionfs.threads.Backoff;
 import io.regionfs.threads.DaemonThreads;
@@ -43,10 +42,8 @@ final class UnleasedFiles implements AutoCloseable {
   private static final int MOST_LOOKS = 8;
 
   private final FileSystem fileSystem;
-  private final PageInvalidator kernel;
-  private final Revalidation revalidation;
-  private final Predicate<CachedFile> isOnlyMapped;
-  private final Map<CachedFile, Watch> watches = new ConcurrentHashMap<>();
+  private final Predicate<PageKeeper> isOnlyMapped;
+  private final Map<PageKeeper, Watch> watches = new ConcurrentHashMap<>();
   private final AtomicBoolean ticking = new AtomicBoolean();
   private final Workers threads =
       new Workers(SystemEnvironment.ofProcess(), "fuse-pages", MOST_LOOKS);
@@ -58,7 +55,6 @@ final class UnleasedFiles implements AutoCloseable {
     /** The kernel may have a size or pages from a time without a lease. */
     volatile boolean unsettled;
 
-    volatile boolean hasPages;
     volatile boolean looking;
     final AtomicInteger looks = new AtomicInteger();
     volatile long due = System.nanoTime();
@@ -71,35 +67,30 @@ final class UnleasedFiles implements AutoCloseable {
     }
   }
 
-  UnleasedFiles(
-      FileSystem fileSystem,
-      PageInvalidator kernel,
-      Revalidation revalidation,
-      Predicate<CachedFile> isOnlyMapped) {
+  UnleasedFiles(FileSystem fileSystem, Predicate<PageKeeper> isOnlyMapped) {
     this.isOnlyMapped = isOnlyMapped;
     this.fileSystem = fileSystem;
-    this.kernel = kernel;
-    this.revalidation = revalidation;
   }
 
   /** The file has got a reader, or lost one. */
-  void update(CachedFile file) {
+  void update(PageKeeper file) {
     watches.compute(
-        file, (key, known) -> file.readers() == 0 ? null : known == null ? new Watch() : known);
+        file,
+        (key, known) -> !file.state.hasReaders() ? null : known == null ? new Watch() : known);
     tickLater();
   }
 
   /** A read is about to leave pages that are not current. */
-  void willRead(CachedFile file) {
+  void willRead(PageKeeper file) {
     Watch watch = watches.get(file);
     if (watch != null) {
-      watch.hasPages = true;
+      file.state.onStrayPages();
       watch.stir();
     }
   }
 
   /** The lease on the file has ended. */
-  void revoked(CachedFile file) {
+  void revoked(PageKeeper file) {
     Watch watch = watches.get(file);
     if (watch != null) {
       watch.stir();
@@ -110,7 +101,7 @@ final class UnleasedFiles implements AutoCloseable {
    * Drops the pages of files before another host changes them. The wait is short, because the
    * kernel may be waiting for a home, and the recall has to be answered.
    */
-  void drop(List<CachedFile> files) {
+  void drop(List<PageKeeper> files) {
     dropSoon(() -> files.forEach(this::drop));
   }
 
@@ -122,13 +113,13 @@ final class UnleasedFiles implements AutoCloseable {
     }
   }
 
-  private void drop(CachedFile file) {
+  private void drop(PageKeeper file) {
     Watch watch = watches.get(file);
     try {
       if (watch != null) {
         // A large mapping would fetch all its pages again, however little the other host writes.
         if (!fileSystem.keptPages().areFollowed(file.inode) || !isOnlyMapped.test(file)) {
-          watch.hasPages = true;
+          file.state.onStrayPages();
         }
         follow(file, watch);
       }
@@ -155,7 +146,7 @@ final class UnleasedFiles implements AutoCloseable {
     tickLater();
   }
 
-  private void lookIfNeeded(CachedFile file, Watch watch, long now) {
+  private void lookIfNeeded(PageKeeper file, Watch watch, long now) {
     long leased = fileSystem.leasedNanos(file.inode);
     if (leased > 0 && !watch.unsettled) {
       watch.due = now + leased;
@@ -168,17 +159,19 @@ final class UnleasedFiles implements AutoCloseable {
     }
   }
 
-  private void look(CachedFile file, Watch watch) {
+  private void look(PageKeeper file, Watch watch) {
     try {
       watch.due = System.nanoTime() + BACKOFF.pause(watch.looks.incrementAndGet()).toNanos();
       watch.unsettled = false;
       boolean leased = fileSystem.leasedNanos(file.inode) > 0;
       if (!leased) {
         watch.unsettled = true;
-        watch.hasPages |= file.revoke(); // it has expired
+        if (file.state.revoke()) { // it has expired
+          file.state.onStrayPages();
+        }
       }
       try {
-        if (!revalidation.isTrusted(file)) {
+        if (!file.isTrusted()) {
           follow(file, watch);
         }
       } finally {
@@ -196,16 +189,12 @@ final class UnleasedFiles implements AutoCloseable {
   }
 
   /** Pages stay if the home does not answer, because they could not be read again. */
-  private void follow(CachedFile file, Watch watch) {
-    long known = file.size.most();
-    if (!revalidation.tryCorrect(file, null, null, 0) || file.size.most() != known) {
+  private void follow(PageKeeper file, Watch watch) {
+    long known = file.state.most();
+    if (!file.tryCorrect(0) || file.state.most() != known) {
       watch.stir();
     }
-    if (watch.hasPages && !file.hasFinalPages()) {
-      watch.hasPages = false;
-      fileSystem.keptPages().onDroppingAll(file.inode);
-      file.keeper.dropAll(() -> kernel.drop(file.inode.value(), 0, Long.MAX_VALUE));
-    }
+    file.dropStrayPages();
   }
 
   @Override

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.fuse.cache.pages.ModelKernel.Release;
 import io.regionfs.fuse.cache.pages.ModelRace.Call;
+import io.regionfs.posix.LibC;
 import io.regionfs.testing.Rounds;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -27,9 +28,11 @@ class KernelFileTest {
     for (int seed = 0; seed < seeds; seed++) {
       try (ModelHost host =
           new ModelHost(seed, release, new byte[(1 + seed % 5) * ModelRace.RECORD])) {
-        host.state.countStorers(programs.matches(".*\\b(STORE|WRITE).*") ? 1 : 0);
         host.leased = !programs.contains("OTHER_") && seed % 2 == 1;
         change.accept(host);
+        if (host.announcesStores && programs.matches(".*\\b(STORE|WRITE).*")) {
+          host.open(LibC.O_RDWR);
+        }
         ModelRace race = new ModelRace(host, longestNanos);
         race.run(
             Stream.of(programs.split(", "))
@@ -71,7 +74,7 @@ class KernelFileTest {
       })
   void aShrinkingFileKeepsItsBytesAndNoDeadlinePasses(String programs) {
     for (Release release : Release.values()) {
-      race(release, programs, SEEDS, SizeKeeper.PATIENT_NANOS, host -> {});
+      race(release, programs, SEEDS, PageKeeper.PATIENT_NANOS, host -> {});
     }
   }
 
@@ -94,7 +97,7 @@ class KernelFileTest {
       })
   void aRefreshLeavesNoOldByteAndDropsOnlyChangedPages(String programs) {
     for (Release release : Release.values()) {
-      race(release, programs, SEEDS, SizeKeeper.PATIENT_NANOS, host -> {});
+      race(release, programs, SEEDS, PageKeeper.PATIENT_NANOS, host -> {});
     }
   }
 
@@ -143,7 +146,7 @@ class KernelFileTest {
 
   private static void withChangedLastPage(int seed, Consumer<ModelHost> program) {
     try (ModelHost host = new ModelHost(seed, Release.LINUX_7_3, new byte[ModelRace.RECORD])) {
-      host.state.countStorers(1);
+      host.open(LibC.O_RDWR).evidence.onSeen();
       host.threads.start(
           "program",
           () -> {
@@ -162,7 +165,7 @@ class KernelFileTest {
           seed,
           host -> {
             if (before.equals("fsync")) {
-              host.kernel.fsync(host.zeroed::onInodeLocked);
+              host.kernel.fsync(host.state::onSynced);
             } else if (before.equals("write-back and stat")) {
               host.kernel.sync();
               long unused = host.kernel.stat(false);
@@ -180,7 +183,7 @@ class KernelFileTest {
           seed,
           host -> {
             host.threads.start("flusher", host.kernel::sync);
-            host.threads.start("syncer", () -> host.kernel.fsync(host.zeroed::onInodeLocked));
+            host.threads.start("syncer", () -> host.kernel.fsync(host.state::onSynced));
             repeated.addAndGet(extend(host, 7) - 1);
           });
     }
@@ -213,7 +216,7 @@ class KernelFileTest {
                     programs,
                     2000,
                     Long.MAX_VALUE,
-                    host -> host.state.countStorers(-1)))
+                    host -> host.announcesStores = false))
         .hasMessageContaining("stored byte");
   }
 }

@@ -2,26 +2,37 @@ package io.regionfs.fuse.cache.pages;
 
 import static io.regionfs.fuse.cache.pages.KernelFile.ANY;
 import static io.regionfs.fuse.cache.pages.PageRequest.PAGE;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.Changes;
 import io.regionfs.data.PageDigest;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.FileSystem;
+import io.regionfs.fs.KeptPages;
+import io.regionfs.fs.OpenFile;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.PageUpdate;
 import io.regionfs.fs.pages.PageUpdate.Unlogged;
 import io.regionfs.fs.pages.PageUpdate.When;
 import io.regionfs.fs.pages.TwinEvictor;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.ExtentSet;
+import io.regionfs.model.FileType;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.RegionStat;
+import io.regionfs.model.Seal;
+import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.processes.ThreadState;
 import io.regionfs.threads.SystemEnvironment;
 import java.lang.reflect.Proxy;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -29,18 +40,21 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** The real state machine, its keeper and the twins, between a {@link ModelKernel} and a home. */
 final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
+  private static final InodeId INODE = new InodeId(2);
+
   final Interleaving threads;
   final ModelKernel kernel;
-  final KernelFile state = new KernelFile(this);
-  final SizeKeeper keeper = new SizeKeeper(state, this);
-
-  final ZeroedWrites zeroed = new ZeroedWrites(state, keeper);
+  final PageKeeper keeper =
+      new PageKeeper(INODE, fake(FileSystem.class, this::serve), this, new Turn());
+  final KernelFile state = keeper.state;
 
   /** So many of the next attempts to reach the inode find a lock of a program in the way. */
   int lateReaches;
@@ -51,24 +65,36 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   /** False takes the first rule out. */
   boolean dropsPadding = true;
 
+  /** False takes the second rule out. */
+  boolean announcesStores = true;
+
   private final TwinEvictor memory = new TwinEvictor(SystemEnvironment.ofProcess(), 1 << 20);
-  private final InodePages twins = new InodePages(new InodeId(2), memory);
-  private final Region region =
-      (Region)
-          Proxy.newProxyInstance(
-              Region.class.getClassLoader(),
-              new Class<?>[] {Region.class},
-              (proxy, method, with) -> serve(method.getName(), with));
-  private boolean revalidating;
+  private final InodePages twins = new InodePages(INODE, memory);
+  private final Region region = fake(Region.class, this::serve);
+  private final OpenFile reader = fake(OpenFile.class, this::serve);
+
+  private final KeptPages kept =
+      new KeptPages() {
+        @Override
+        public void onMayBeZeroed(InodeId inode, long from, long to) {
+          threads.note("doubt " + from);
+          twins.mayBeZeroed(from, to);
+        }
+      };
 
   /** Whether no other host changes the file, so that the pages can be current. */
   boolean leased;
 
-  /** As in {@link CachedFile}. */
-  private boolean current;
-
-  private long generation;
-  private int changing;
+  /** Lets the other threads run while one waits for it. */
+  private final class Turn extends ReentrantLock {
+    @Override
+    public void lockInterruptibly() {
+      if (!isHeldByCurrentThread()) {
+        threads.sleepUntil(() -> !isLocked());
+      }
+      lock();
+    }
+  }
 
   private record Buffer(long address, int capacity) implements TransferBuffer {
     static Buffer of(byte[] bytes) {
@@ -88,13 +114,30 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
     kernel = new ModelKernel(threads, release, this, file.length);
     versions.add(file);
     state.mayBe(ANY);
-    state.readable = true;
+    open(LibC.O_RDONLY);
     twins.beginStores();
     memory.kernel(
         (inode, offset, length) -> {
           drop(offset, length == ANY ? ANY : offset + length);
           kernel.awaitWriteBacks();
         });
+  }
+
+  private static <T> T fake(Class<T> type, BiFunction<String, Object[], @Nullable Object> calls) {
+    return type.cast(
+        Proxy.newProxyInstance(
+            type.getClassLoader(),
+            new Class<?>[] {type},
+            (proxy, method, with) -> calls.apply(method.getName(), with)));
+  }
+
+  /** Opens a cached descriptor. */
+  @CanIgnoreReturnValue
+  KernelFile.Open open(int flags) {
+    KernelFile.Open open = new KernelFile.Open(reader, flags, 0);
+    state.onOpened(open);
+    state.onReading(open, true);
+    return open;
   }
 
   byte[] file() {
@@ -113,6 +156,19 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   long askSize() {
     return fetch().length;
+  }
+
+  /** The time of the last change is the number of the file's versions. */
+  Attributes askAttributes() {
+    long size = askSize();
+    Instant changed = Instant.ofEpochSecond(versions.size());
+    return new Attributes(
+        new Attributes.Identity(INODE, FileType.FILE, 0, INODE.value(), Instant.EPOCH),
+        new Attributes.Access(0644, 0, 0, false),
+        1,
+        new RegionStat(size, 0, changed, changed),
+        Instant.EPOCH,
+        new Attributes.Storage(Layout.NONE, Seal.NONE, true));
   }
 
   private byte[] fetch() {
@@ -135,7 +191,13 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
       case "statOfEachPart" -> List.of(new RegionStat(askSize(), 0, Instant.EPOCH, Instant.EPOCH));
       case "changesSince" -> changesSince((List<?>) with[0]);
       case "digests" -> Optional.of(digests((Long) with[0], (BitSet) with[2]));
-      default -> transfer(with);
+      case "read", "overwrite" -> transfer(with);
+      case "leasedNanos" -> leased ? Long.MAX_VALUE : 0L;
+      case "attributes" -> askAttributes();
+      case "keptPages" -> kept;
+      case "stat" -> askAttributes().stat();
+      case "isUsable" -> true;
+      default -> throw new UnsupportedOperationException(method);
     };
   }
 
@@ -197,39 +259,27 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   /** Runs a call of this host that changes the file. */
   void whileChanging(Runnable call) {
-    changing++;
+    state.onChanging(true);
     call.run();
-    generation++;
-    current = false;
-    changing--;
+    state.revoke();
+    state.onChanging(false);
   }
 
-  /** As {@link Revalidation#beforeAttributes}. */
   @Override
   public void getattr(int thread, boolean forRead, Consumer<ModelKernel.Attributes> answer) {
-    long size = askSize();
-    ModelKernel.Attributes found = new ModelKernel.Attributes(size, versions.size());
-    state.onRequestOf(thread, false);
-    zeroed.onCallOf(thread);
-    boolean correct = current && changing == 0 && size <= state.most() && state.tryPass(size);
-    while (!correct) {
-      correct = tryCorrect(thread, forRead, size) || !forRead;
+    Attributes found;
+    if (forRead && !keeper.isTrusted()) {
+      keeper.correctForRead(reader, thread);
+      found = requireNonNull(state.told());
+    } else {
+      found = askAttributes();
+      if (forRead && !keeper.isTrusted()) {
+        keeper.correctForRead(reader, thread);
+      }
+      keeper.beforeAttributes(found, thread);
     }
     threads.preempt();
-    answer.accept(found);
-  }
-
-  private boolean tryCorrect(int thread, boolean forRead, long size) {
-    threads.sleepUntil(() -> !revalidating);
-    revalidating = true;
-    long since = generation;
-    boolean followed = keeper.follow(this::askSize, forRead ? KernelFile.UNKNOWN : size, thread);
-    if (forRead && followed) {
-      keeper.dropAll(this::dropAll);
-      current |= leased && since == generation;
-    }
-    revalidating = false;
-    return followed;
+    answer.accept(new ModelKernel.Attributes(found.size(), found.mtime().getEpochSecond()));
   }
 
   @Override
@@ -255,7 +305,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   @Override
   public void writeBack(long offset, byte[] bytes) {
-    zeroed.onWriteBack(offset + bytes.length);
+    state.onWriteBack(offset + bytes.length);
     try (Buffer source = Buffer.of(bytes)) {
       twins.write(region, offset, source, 0, bytes.length);
     }
@@ -263,7 +313,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   boolean mustBeRepeated(PageRequest write, byte[] received) {
     try (Buffer source = Buffer.of(received)) {
-      return zeroed.mustBeRepeated(write, source.address, true);
+      return keeper.mustBeRepeated(write, source.address);
     }
   }
 
@@ -279,15 +329,20 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   }
 
   @Override
-  public void mayBeZeroed(long from, long to) {
-    threads.note("doubt " + from);
-    twins.mayBeZeroed(from, to);
+  public boolean zeroesAtWriteBack() {
+    return true;
+  }
+
+  @Override
+  public void dropAllAndAwaitWriteBacks() {
+    dropAll();
+    kernel.awaitWriteBacks();
   }
 
   @Override
   public void drop(long from, long to) {
     kernel.discardAnswers();
-    if (dropsPadding) {
+    if (dropsPadding || from == 0) {
       kernel.invalidate(from, to);
     }
   }
@@ -312,7 +367,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   public Reach reach(Consumer<Inode> work) {
     if (lateReaches > 0) {
       lateReaches--;
-      threads.sleep(SizeKeeper.PATIENT_NANOS);
+      threads.sleep(PageKeeper.PATIENT_NANOS);
       return Reach.LATE;
     }
     kernel.discardAnswers();
@@ -325,7 +380,12 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
           }
 
           @Override
-          public Runnable asking(LongSupplier size, int attempts) {
+          public long observeFor(KernelFile machine) {
+            return machine.observe(this::size);
+          }
+
+          @Override
+          public Runnable asking(Attributes told, LongSupplier size, int attempts) {
             return () ->
                 kernel.getattr(
                     answer ->
@@ -355,6 +415,11 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   @Override
   public void execute(Runnable task) {
     threads.start("aside", task);
+  }
+
+  @Override
+  public void sleep(Duration time) {
+    threads.sleep(time.toNanos());
   }
 
   @Override

@@ -2,13 +2,14 @@ package io.regionfs.fuse.cache.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.model.Attributes;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.stream.LongStream;
 
 /**
@@ -97,7 +98,7 @@ final class ModelRace {
         // Decision 60 allows that only after the node's deadline.
         assertThat(threads.now() - start)
             .as(e.getMessage())
-            .isGreaterThan(SizeKeeper.PATIENT_NANOS);
+            .isGreaterThan(PageKeeper.PATIENT_NANOS);
       }
       assertThat(threads.now() - start).as("time of %s", call).isLessThan(longestNanos);
     }
@@ -159,7 +160,7 @@ final class ModelRace {
 
   private void checkThatOnlyAChangedPageIsDropped() {
     long size = kernel.stat(false);
-    threads.sleep(SizeKeeper.PATIENT_NANOS); // for drops that were sent aside
+    threads.sleep(PageKeeper.PATIENT_NANOS); // for drops that were sent aside
     host.dropAll();
     refresh();
     LongStream.iterate(0, at -> at < size, at -> at + RECORD).forEach(kernel::touch);
@@ -271,14 +272,13 @@ final class ModelRace {
     kernel.setattr(
         truncates,
         answer -> {
-          host.state.onInodeLocked(self, false);
-          LongSupplier changed =
+          Supplier<Attributes> changed =
               () -> {
                 threads.preempt();
                 change.run();
-                return host.askSize();
+                return host.askAttributes();
               };
-          host.keeper.set(truncates, self, changed, host::askSize, answer::accept);
+          host.keeper.set(true, truncates, self, changed, set -> answer.accept(set.size()));
         });
   }
 
