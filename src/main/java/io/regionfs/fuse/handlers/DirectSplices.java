@@ -7,8 +7,6 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.Syscalls;
 import io.regionfs.posix.processes.Inspections;
 import io.regionfs.threads.DaemonThreads;
-import io.regionfs.threads.SystemEnvironment;
-import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,7 +47,6 @@ final class DirectSplices implements AutoCloseable {
 
   private final OwnDescriptors descriptors;
   private final ExecutorService closes = DaemonThreads.pool(THREADS, "fuse-splices");
-  private final Workers drops = new Workers(SystemEnvironment.ofProcess(), "fuse-splices", THREADS);
 
   /** The device number of the mount; 0 if it is not known yet. */
   private volatile long device;
@@ -122,7 +119,7 @@ final class DirectSplices implements AutoCloseable {
   /**
    * Called before pages are read.
    *
-   * @return whether the pages are for a splice. Then {@link #dropLater} must follow.
+   * @return whether the pages are for a splice. Then the caller drops them after {@link #LIFE}.
    */
   boolean begin(Request in, Pages pages) {
     if (pages.mapped || System.nanoTime() - pages.hiddenUntil < 0) {
@@ -199,24 +196,6 @@ final class DirectSplices implements AutoCloseable {
     }
   }
 
-  /**
-   * Drops pages after {@link #LIFE}.
-   *
-   * @param drop drops them; may wait for reads of the file
-   */
-  void dropLater(Runnable drop) {
-    drops.schedule(LIFE, () -> drop(drop));
-  }
-
-  private static void drop(Runnable drop) {
-    try {
-      drop.run();
-    } catch (RuntimeException e) {
-      LOG.error("Pages were not dropped that were read for sendfile(2) or splice(2)", e);
-    }
-  }
-
-  /** Pages that are to be dropped later are still dropped. */
   @Override
   public void close() {
     closes.shutdown();

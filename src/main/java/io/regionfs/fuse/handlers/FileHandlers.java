@@ -5,6 +5,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
+import io.regionfs.fuse.cache.pages.DropQueue;
 import io.regionfs.fuse.cache.pages.PageCache;
 import io.regionfs.fuse.cache.pages.PageKeeper;
 import io.regionfs.fuse.cache.pages.PageRequest;
@@ -42,12 +43,10 @@ import io.regionfs.posix.mounts.ReadOnlyBinds;
 import io.regionfs.posix.processes.Inspections;
 import io.regionfs.restart.HandleRecords;
 import io.regionfs.restart.MountRecords;
-import io.regionfs.threads.DaemonThreads;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /** Handles requests about open files. {@link #close} closes those that are still open. */
@@ -74,13 +73,11 @@ final class FileHandlers implements AutoCloseable {
   private final PassThrough passThrough;
   private final FailedWrites failedWrites;
   private final MountRecords records;
+  private final DropQueue drops;
   private final DirectSplices splices;
   private final OriginReads originReads;
   private final ClosingFiles closing = new ClosingFiles(ClosingFiles.GRACE);
   private final HandleTable<Opened> files = new HandleTable<>();
-
-  /** A drop waits for the file's other write-backs, so it must not take a thread from them. */
-  private final Executor refusedPages = DaemonThreads.pool(4, "fuse-refused");
 
   /**
    * @param backing the file that the kernel may use itself; null if there is none
@@ -132,6 +129,7 @@ final class FileHandlers implements AutoCloseable {
     this.records = records;
     this.fileSystem = fileSystem;
     this.caches = caches;
+    this.drops = caches.pageCache().drops();
     this.splices = new DirectSplices(caches.descriptors());
     this.entries = entries;
     this.passThrough = passThrough;
@@ -421,7 +419,7 @@ final class FileHandlers implements AutoCloseable {
         }
       }
       if (spliced) {
-        splices.dropLater(() -> file.dropPages(offset, length));
+        drops.addAfter(DirectSplices.LIFE, file, offset, length);
       }
     }
   }
@@ -470,7 +468,7 @@ final class FileHandlers implements AutoCloseable {
       opened.onChanged(); // reads must not find the refused bytes in the pages
       // After other failures the pages stay, because they may not be fetched again.
       if (e.isLackOfRoom()) {
-        refusedPages.execute(() -> opened.file.dropPages(offset, length));
+        drops.add(opened.file, offset, length);
       }
       // The kernel would report the error without a request, so the node would not know to whom.
       if (!opened.file.remembersLostStores()) {
@@ -521,7 +519,7 @@ final class FileHandlers implements AutoCloseable {
       if (!written && throughPages) {
         // Mappings have the refused bytes. They must not count as stores, and have to go.
         file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length, false);
-        caches.pageCache().dropSoon(() -> file.dropPages(offset, length));
+        drops.runBriefly(() -> file.dropPages(offset, length));
       }
     }
     if (keeper == null) {

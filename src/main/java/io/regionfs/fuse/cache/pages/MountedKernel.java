@@ -13,7 +13,6 @@ import io.regionfs.posix.KernelRelease;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.processes.Processes;
 import io.regionfs.posix.processes.ThreadState;
-import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -34,6 +33,7 @@ final class MountedKernel {
       KernelRelease.of(Path.of("/")).map(release -> release.isAtLeast(6, 17)).orElse(true);
 
   private final PageInvalidator pages;
+  private final DropQueue drops;
   private final KernelNotifier notifier;
   private final OwnCalls ownCalls;
   private final WriteBacks writeBacks;
@@ -43,9 +43,14 @@ final class MountedKernel {
   private final Map<Integer, Supplier<Attributes>> answers = new ConcurrentHashMap<>();
 
   MountedKernel(
-      PageInvalidator pages, KernelNotifier notifier, OwnCalls ownCalls, WriteBacks writeBacks) {
+      PageInvalidator pages,
+      DropQueue drops,
+      KernelNotifier notifier,
+      OwnCalls ownCalls,
+      WriteBacks writeBacks) {
     this.writeBacks = writeBacks;
     this.pages = pages;
+    this.drops = drops;
     this.notifier = notifier;
     this.ownCalls = ownCalls;
     this.descriptors = ownCalls.descriptors;
@@ -142,7 +147,7 @@ final class MountedKernel {
 
     @Override
     public void execute(Runnable task) {
-      DaemonThreads.execute(task, "fuse-pages");
+      drops.start(task);
     }
 
     @Override

@@ -16,6 +16,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.restart.HandleRecords;
+import io.regionfs.threads.SystemEnvironment;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
@@ -58,6 +59,7 @@ public final class PageCache {
   private final CachedFiles files;
   private final MountedKernel kernel;
   private final UnleasedFiles unleased;
+  private final DropQueue drops = new DropQueue(SystemEnvironment.ofProcess());
   private final Prefetcher prefetcher = new Prefetcher();
   private final LongAdder hits = new LongAdder();
   private final LongAdder misses = new LongAdder();
@@ -82,7 +84,7 @@ public final class PageCache {
       Consumer<InodeId> dropAttributes) {
     this.fileSystem = fileSystem;
     this.dropAttributes = dropAttributes;
-    this.kernel = new MountedKernel(pages, notifier, ownCalls, writeBacks);
+    this.kernel = new MountedKernel(pages, drops, notifier, ownCalls, writeBacks);
     this.files = new CachedFiles(fileSystem, kernel);
     this.unleased = new UnleasedFiles(fileSystem, this::isOnlyMapped);
   }
@@ -101,6 +103,10 @@ public final class PageCache {
 
   public void mounted(KernelInodes ofTheMount) {
     inodes = ofTheMount;
+  }
+
+  public DropQueue drops() {
+    return drops;
   }
 
   public Counts counts() {
@@ -549,14 +555,6 @@ public final class PageCache {
   }
 
   /**
-   * Drops pages in another thread, and waits only for a moment. This is for a handler for whose
-   * answer the kernel may be waiting before it can drop the last of them.
-   */
-  public void dropSoon(Runnable drop) {
-    unleased.dropSoon(drop);
-  }
-
-  /**
    * Whether the kernel may cache the attributes of a file that is being written. Under a lease,
    * only its own requests change them.
    */
@@ -652,7 +650,7 @@ public final class PageCache {
     PageKeeper open = revoke(files.find(inode));
     files.versions.onLeaseEnded(inode);
     if (open != null) {
-      unleased.drop(List.of(open));
+      drops.runBriefly(() -> unleased.drop(open));
     }
   }
 
@@ -662,7 +660,7 @@ public final class PageCache {
     List<PageKeeper> open = files.all().stream().filter(file -> revoke(file) != null).toList();
     files.versions.forgetAll(); // of files that were closed meanwhile
     if (!open.isEmpty()) {
-      unleased.drop(open);
+      drops.runBriefly(() -> open.forEach(unleased::drop));
     }
   }
 
@@ -673,7 +671,7 @@ public final class PageCache {
 
   public void close() {
     unleased.close();
-
+    drops.close();
     inodes = null;
   }
 }

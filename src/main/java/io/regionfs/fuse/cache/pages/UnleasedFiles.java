@@ -3,15 +3,11 @@ package io.regionfs.fuse.cache.pages;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.model.FsException;
 import io.regionfs.threads.Backoff;
-import io.regionfs.threads.DaemonThreads;
 import io.regionfs.threads.SystemEnvironment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
@@ -35,9 +31,6 @@ final class UnleasedFiles implements AutoCloseable {
   /** How often the lease is asked for. */
   private static final long ASKING_NANOS = Duration.ofMillis(250).toNanos();
 
-  /** How long the answer to a recall waits for the kernel to drop pages. */
-  private static final long DROP_NANOS = Duration.ofMillis(250).toNanos();
-
   /** So many looks may wait for hosts that are away. Further files have to wait. */
   private static final int MOST_LOOKS = 8;
 
@@ -47,9 +40,6 @@ final class UnleasedFiles implements AutoCloseable {
   private final AtomicBoolean ticking = new AtomicBoolean();
   private final Workers threads =
       new Workers(SystemEnvironment.ofProcess(), "fuse-pages", MOST_LOOKS);
-
-  /** The last drop that took too long. While it lasts, no other one is awaited. */
-  private volatile Future<?> late = CompletableFuture.completedFuture(null);
 
   private static final class Watch {
     /** The kernel may have a size or pages from a time without a lease. */
@@ -97,23 +87,8 @@ final class UnleasedFiles implements AutoCloseable {
     }
   }
 
-  /**
-   * Drops the pages of files before another host changes them. The wait is short, because the
-   * kernel may be waiting for a home, and the recall has to be answered.
-   */
-  void drop(List<PageKeeper> files) {
-    dropSoon(() -> files.forEach(this::drop));
-  }
-
-  /** Runs the work in another thread, and waits for it for a moment. */
-  void dropSoon(Runnable drop) {
-    var dropped = CompletableFuture.runAsync(drop, DaemonThreads.pool("fuse-pages"));
-    if (late.isDone() && !SystemEnvironment.ofProcess().awaitUninterruptibly(dropped, DROP_NANOS)) {
-      late = dropped;
-    }
-  }
-
-  private void drop(PageKeeper file) {
+  /** Drops the pages of a file before another host changes it. May wait for its home. */
+  void drop(PageKeeper file) {
     Watch watch = watches.get(file);
     try {
       if (watch != null) {
