@@ -196,7 +196,7 @@ final class ChangePoller implements AutoCloseable {
     try (var hold = inodes.pin(pages.inode())) {
       if (hold == null) {
         // The pages came without the region, as those of a small file do.
-        pages.drop(0, Long.MAX_VALUE);
+        pages.drop();
         return 0;
       }
       Region region = hold.inode().region();

@@ -86,7 +86,7 @@ final class MappedStores implements AutoCloseable {
   CompletableFuture<Void> writeBackAll() {
     CompletableFuture<?>[] written =
         inodes.dirtyPages().stream()
-            .map(pages -> CompletableFuture.runAsync(() -> kernel.writeBack(pages), workers))
+            .map(pages -> CompletableFuture.runAsync(pages::writeBack, workers))
             .toArray(CompletableFuture<?>[]::new);
     return CompletableFuture.allOf(written)
         .thenRunAsync(inodes.lostStores()::commitPending, workers);
@@ -122,7 +122,7 @@ final class MappedStores implements AutoCloseable {
     CompletableFuture<Boolean> written = new CompletableFuture<>();
     workers.executeUnlessClosed(
         () -> {
-          kernel.writeBack(pages);
+          pages.writeBack();
           written.complete(true);
         });
     return environment
@@ -158,7 +158,7 @@ final class MappedStores implements AutoCloseable {
     }
     long start = environment.nanos();
     try {
-      kernel.writeBack(pages);
+      pages.writeBack();
     } finally {
       if (pages.takeWrittenBack()) {
         Duration pause = PagePauses.after(environment.nanos() - start, followed.size());

@@ -178,12 +178,12 @@ final class PageCoherence implements KeptPages, AutoCloseable {
     }
     boolean mapped = pages.areMany() && listener.isMapped(inode);
     if (!dropsAll && areCurrent(inode) && (mapped || pages.countLock() > LOCKS_THAT_DROP)) {
-      pages.writeBack(listener);
+      pages.writeBack();
     } else if (!dropsAll && mapped) {
-      pages.writeBack(listener);
+      pages.writeBack();
       updateOrDrop(pages, listener);
     } else {
-      pages.drop(listener);
+      pages.drop();
     }
   }
 
@@ -220,10 +220,10 @@ final class PageCoherence implements KeptPages, AutoCloseable {
       return;
     }
     if (pages.areMany()) {
-      pages.writeBack(listener, Range.ALL); // setxattr(2) holds the lock of the inode
+      pages.writeBack(Range.ALL); // setxattr(2) holds the lock of the inode
       updateOrDrop(pages, listener);
     } else {
-      pages.drop(listener);
+      pages.drop();
     }
   }
 
@@ -231,7 +231,7 @@ final class PageCoherence implements KeptPages, AutoCloseable {
     if (tryUpdate(pages.inode())) {
       listener.dropAttributes(pages.inode());
     } else {
-      pages.drop(listener);
+      pages.drop();
     }
   }
 

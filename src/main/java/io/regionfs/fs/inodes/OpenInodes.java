@@ -220,7 +220,7 @@ public final class OpenInodes implements AutoCloseable {
     OpenInode inode = table.get(id);
     if (inode != null) {
       inode.end();
-      evictor.drop(inode.pages());
+      inode.pages().drop();
     }
   }
 

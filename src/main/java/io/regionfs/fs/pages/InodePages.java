@@ -19,12 +19,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.LongStream;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,8 +45,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A page is <em>recorded</em> if it has a twin. While no program can store, a digest ({@link
  * ReadPages}) is enough. {@link OutdatedPages} keeps such a page while it is equal to the file's.
  *
- * <p>The monitor is held to copy and compare pages, never while a thread waits for a home or for
- * memory.
+ * <p>The monitor guards the records, and is never held during a wait. Pages are copied, compared
+ * and digested without it, under a {@link Twins.Loan}. So the faults and write-backs of one file
+ * run in parallel.
  */
 public final class InodePages {
   /** No more than one page fault fetches. They are read again sooner than they are compared. */
@@ -86,13 +87,12 @@ public final class InodePages {
   @GuardedBy("this")
   private ExtentSet earlier = new ExtentSet();
 
-  /** The READs in progress, whose pages may not be recorded yet. */
+  /**
+   * The READs in progress, whose pages may not be recorded yet, and the WRITEs, whose bytes may be
+   * at the home but not in the twins yet.
+   */
   @GuardedBy("this")
-  private final List<Range> reading = new ArrayList<>(0);
-
-  /** The WRITEs in progress, whose bytes may be at the home but not in the twins yet. */
-  @GuardedBy("this")
-  private final List<Range> writing = new ArrayList<>(0);
+  private final List<Range> requests = new ArrayList<>(0);
 
   /** The pages that are being evicted. */
   private volatile List<Range> victims = List.of();
@@ -150,30 +150,63 @@ public final class InodePages {
    * @param stillRead whether digests are to take their place
    */
   public void endStores(boolean stillRead) {
+    long[] blocks;
     synchronized (this) {
-      boolean recorded = areAllRecorded() && reading.isEmpty();
+      boolean recorded = areAllRecorded() && requests.isEmpty();
       writable = false;
       forgetDigests();
-      if (stillRead && digestTwins() && recorded) {
-        givenWithoutDigestsAt.set(-1);
+      if (stillRead && recorded) {
+        givenWithoutDigestsAt.set(-1); // each twin stays until it has a digest
       }
-      twins.forget(0, Long.MAX_VALUE / PAGE, Long.MAX_VALUE, evictor);
+      blocks = stillRead ? twins.blockStarts() : new long[0];
       lastFailure = null;
     }
+    if (stillRead) {
+      PageDigest digest = new PageDigest(PAGE);
+      for (long first : blocks) {
+        replaceByDigests(first, first + Twins.BLOCK_PAGES, digest);
+      }
+    }
+    forgetTwins(0, Long.MAX_VALUE);
     evictor.watch(this, false);
   }
 
-  /** Returns whether there was room for all. */
-  @GuardedBy("this")
-  private boolean digestTwins() {
-    PageDigest digest = new PageDigest(PAGE);
-    long[] one = new long[1];
-    boolean complete = true;
-    for (long page : twins.pages().toArray()) {
-      one[0] = digestOf(page, digest).orElseThrow();
-      complete &= digests.put(page, one, time.get());
+  private void replaceByDigests(long first, long end, PageDigest digest) {
+    withTwins(
+        first,
+        end,
+        loan -> {
+          long[] made =
+              LongStream.range(first, end).map(page -> digestOf(loan, page, digest)).toArray();
+          synchronized (this) {
+            for (long page = first; page < end; page++) {
+              if (twins.address(page) != 0) { // else a READ has recorded it, or it was dropped
+                boolean intact = twins.zeroedFrom(page) == PAGE;
+                putDigests(
+                    page,
+                    new long[] {intact ? made[(int) (page - first)] : PageDigest.NONE},
+                    time.get());
+              }
+            }
+          }
+        });
+  }
+
+  /** Runs work with the bytes of some pages' twins, without the monitor. It must not wait. */
+  private void withTwins(long first, long end, Consumer<Twins.Loan> work) {
+    Twins.Loan loan;
+    synchronized (this) {
+      loan = twins.lend(first, end);
     }
-    return complete;
+    try {
+      work.accept(loan);
+    } finally {
+      endLoan(loan);
+    }
+  }
+
+  private synchronized void endLoan(Twins.Loan loan) {
+    twins.endLoan(loan, evictor);
   }
 
   public boolean isWritable() {
@@ -187,22 +220,26 @@ public final class InodePages {
    */
   public boolean tryReadUnrecorded(long offset, int length, BooleanSupplier read) {
     long now = give(0);
-    Range range = new Range(offset, offset + length);
-    synchronized (this) {
-      reading.add(range);
-    }
-    boolean given = false;
+    Range range = beginRequest(offset, length);
     try {
-      given = !writable && read.getAsBoolean();
+      boolean given = !writable && read.getAsBoolean();
+      if (given) {
+        recordByDigests(range, 0, 0, now);
+      }
       return given;
     } finally {
-      synchronized (this) {
-        if (given) {
-          putDigests(range, 0, 0, now);
-        }
-        reading.remove(range);
-      }
+      endRequest(range);
     }
+  }
+
+  private synchronized Range beginRequest(long offset, int length) {
+    Range range = new Range(offset, offset + length);
+    requests.add(range);
+    return range;
+  }
+
+  private synchronized void endRequest(Range range) {
+    requests.remove(range);
   }
 
   /**
@@ -267,10 +304,7 @@ public final class InodePages {
       region.readPages(offset, length, staging, sink);
       return;
     }
-    Range range = new Range(offset, offset + length);
-    synchronized (this) {
-      reading.add(range);
-    }
+    Range range = beginRequest(offset, length);
     try {
       if (writable) {
         sink.accept(staging.address(), readWithTwins(region, range, staging, now));
@@ -280,14 +314,12 @@ public final class InodePages {
             length,
             staging,
             (address, count) -> {
-              putDigests(range, address == staging.address() ? address : 0, count, now);
+              recordByDigests(range, address == staging.address() ? address : 0, count, now);
               sink.accept(address, count);
             });
       }
     } finally {
-      synchronized (this) {
-        reading.remove(range);
-      }
+      endRequest(range);
     }
   }
 
@@ -295,18 +327,26 @@ public final class InodePages {
    * @param bytes 0 for this host's own memory, which may change meanwhile and is cheap to read
    *     again
    */
-  private void putDigests(Range range, long bytes, int count, long now) {
+  private void recordByDigests(Range range, long bytes, int count, long now) {
     long first = range.from() / PAGE;
     long[] made = new long[(int) ((range.to() - 1) / PAGE - first) + 1];
     if (bytes != 0 && range.from() % PAGE == 0) {
       PageDigest digest = new PageDigest(PAGE);
       Arrays.setAll(made, i -> digest.of(bytes + (long) i * PAGE, count - (long) i * PAGE));
     }
-    synchronized (this) {
-      long unused = earlier.remove(first * PAGE, (first + made.length) * PAGE);
-      if (!digests.put(first, made, now)) {
-        givenWithoutDigestsAt.accumulateAndGet(time.get(), Math::max);
-      }
+    putDigests(first, made, now);
+  }
+
+  /** The digests replace all other records of their pages. */
+  private synchronized void putDigests(long first, long[] made, long now) {
+    long from = first * PAGE;
+    long to = (first + made.length) * PAGE;
+    long unused = earlier.remove(from, to);
+    if (!writable) {
+      forgetTwins(from, to);
+    }
+    if (!digests.put(first, made, now)) {
+      givenWithoutDigestsAt.accumulateAndGet(time.get(), Math::max);
     }
   }
 
@@ -315,7 +355,7 @@ public final class InodePages {
     int length = (int) (range.to() - range.from());
     // The kernel does not have these pages now, so their old twins are useless. Without these
     // twins, the thread that makes room for twins never waits for this read.
-    forgetRange(range.from(), range.to());
+    forgetTwins(range.from(), range.to());
     // The twin must be exactly what the kernel gets, but a region's own memory may change
     // meanwhile. So both get the bytes of the staging buffer.
     int read = ReadSink.readInto(region, range.from(), length, staging);
@@ -364,7 +404,8 @@ public final class InodePages {
 
   /** See {@link PageDropper#retrieve}. */
   int retrieve(long offset, int length, ReadSink sink) {
-    return evictor.retrieve(inode, offset, length, sink);
+    PageDropper kernel = evictor.kernel();
+    return kernel == null ? -1 : kernel.retrieve(inode, offset, length, sink);
   }
 
   /** A {@link PageAdoption.Recorder} of the {@link #earlier} pages. */
@@ -403,12 +444,13 @@ public final class InodePages {
     if (writable) {
       twins.put(first, given, now);
     } else {
+      twins.forget(first, first + given.length, Long.MAX_VALUE, evictor);
       digests.forget(first, first + given.length, Long.MAX_VALUE);
       givenWithoutDigestsAt.accumulateAndGet(time.get(), Math::max);
     }
   }
 
-  private synchronized void forgetRange(long from, long to) {
+  private synchronized void forgetTwins(long from, long to) {
     twins.forget(from / PAGE, (to - 1) / PAGE + 1, Long.MAX_VALUE, evictor);
   }
 
@@ -417,13 +459,8 @@ public final class InodePages {
    */
   public void write(Region region, long offset, TransferBuffer source, int position, int length) {
     writtenBack.set(true);
-    PageDiff diff = new PageDiff(length);
     long bytes = source.address() + position;
-    for (int at = 0, part; at < length; at += part) {
-      part = (int) Math.min(length - at, PAGE - (offset + at) % PAGE);
-      compare(offset + at, bytes + at, part, at, diff);
-    }
-    ChangedBytes changed = diff.result();
+    ChangedBytes changed = compare(offset, bytes, length);
     whileWriting(
         offset,
         length,
@@ -437,16 +474,11 @@ public final class InodePages {
 
   /** Runs a write that brings bytes of the kernel's pages to the home, and then to the twins. */
   public void whileWriting(long offset, int length, Runnable write) {
-    Range range = new Range(offset, offset + length);
-    synchronized (this) {
-      writing.add(range);
-    }
+    Range range = beginRequest(offset, length);
     try {
       write.run();
     } finally {
-      synchronized (this) {
-        writing.remove(range);
-      }
+      endRequest(range);
     }
   }
 
@@ -460,29 +492,60 @@ public final class InodePages {
     return refusedAt.get() >= keptFrom.get();
   }
 
-  private synchronized void compare(long offset, long bytes, int length, int at, PageDiff diff) {
-    long twin = twins.address(offset / PAGE);
-    int inPage = (int) (offset % PAGE);
-    if (twin == 0) {
-      diff.addAll(at, length);
-    } else {
-      diff.compare(twin + inPage, bytes, length, at, twins.zeroedFrom(offset / PAGE) - inPage);
-    }
+  private ChangedBytes compare(long offset, long bytes, int length) {
+    PageDiff diff = new PageDiff(length);
+    forEachPage(
+        offset,
+        length,
+        (at, part, twin, zeroedFrom) -> {
+          if (twin == 0) {
+            diff.addAll(at, part);
+          } else {
+            diff.compare(twin, bytes + at, part, at, zeroedFrom);
+          }
+        });
+    return diff.result();
   }
 
   /** Copies written bytes to the twins, so that the next comparison finds only later changes. */
-  private synchronized void written(long offset, long bytes, int length) {
+  private void written(long offset, long bytes, int length) {
+    forEachPage(
+        offset,
+        length,
+        (at, part, twin, zeroedFrom) -> {
+          if (twin != 0) {
+            Memory.copy(bytes + at, twin, part);
+          }
+        });
+  }
 
-    int part;
-    for (int at = 0; at < length; at += part) {
-      int inPage = (int) ((offset + at) % PAGE);
-      part = Math.min(length - at, PAGE - inPage);
-      long page = (offset + at) / PAGE;
-      long twin = twins.address(page);
-      if (twin != 0) {
-        Memory.copy(bytes + at, twin + inPage, part);
-      }
+  private interface PageVisitor {
+    /**
+     * Gets the bytes of a request that lie in one page.
+     *
+     * @param at the position of the first one in the request
+     * @param twin the address of that byte in the twin; 0 if the page has none
+     * @param zeroedFrom as {@link Twins#zeroedFrom}, counted from that byte
+     */
+    void visit(int at, int length, long twin, int zeroedFrom);
+  }
+
+  private void forEachPage(long offset, int length, PageVisitor visitor) {
+    if (length == 0) {
+      return;
     }
+    withTwins(
+        offset / PAGE,
+        (offset + length - 1) / PAGE + 1,
+        loan -> {
+          for (int at = 0, part; at < length; at += part) {
+            long page = (offset + at) / PAGE;
+            int inPage = (int) ((offset + at) % PAGE);
+            part = Math.min(length - at, PAGE - inPage);
+            long twin = loan.address(page);
+            visitor.visit(at, part, twin == 0 ? 0 : twin + inPage, loan.zeroedFrom(page) - inPage);
+          }
+        });
   }
 
   /**
@@ -502,7 +565,7 @@ public final class InodePages {
     written(to, bytes + (to - offset), (int) (offset + length - to));
     if (to > from) {
       long now = give(to - from);
-      forgetRange(from, to);
+      forgetTwins(from, to);
       remember(now, from, (int) (to - from), bytes + (from - offset), (int) (to - from));
     }
   }
@@ -538,7 +601,7 @@ public final class InodePages {
   private void dropPart(long edge) {
     long start = edge / PAGE * PAGE;
     if (start != edge) {
-      evictor.drop(this, start, start + PAGE);
+      drop(start, start + PAGE);
     }
   }
 
@@ -569,7 +632,7 @@ public final class InodePages {
    * restored the bytes that the twins still have.
    */
   synchronized List<Range> requestsInProgress() {
-    return Stream.concat(reading.stream(), writing.stream()).toList();
+    return List.copyOf(requests);
   }
 
   /** The recorded pages, and the {@link #earlier} ones. The kernel may have reclaimed some. */
@@ -596,17 +659,41 @@ public final class InodePages {
     return LongStream.concat(LongStream.of(twins.blockStarts()), digests.groupStarts()).toArray();
   }
 
+  /** Takes the digest of a page; {@link PageDigest#NONE} if the kernel may have zeroed it. */
+  interface DigestSink {
+    void accept(long page, long digest);
+  }
+
   /**
-   * Empty if the page is not recorded; {@link PageDigest#NONE} if the kernel may have zeroed it.
+   * Passes on the digests of those pages that are recorded.
+   *
+   * @param end number of the page after the last
    */
-  synchronized OptionalLong digestOf(long page, PageDigest digest) {
-    long twin = twins.address(page);
-    if (twin != 0) {
-      return OptionalLong.of(
-          twins.zeroedFrom(page) < PAGE ? PageDigest.NONE : digest.of(twin, PAGE));
+  void digestsOf(long first, long end, PageDigest digest, DigestSink sink) {
+    long[] known = new long[(int) (end - first)];
+    Twins.Loan loan;
+    synchronized (this) {
+      for (int i = 0; i < known.length; i++) {
+        known[i] = writable ? PageDigest.NONE : digests.digest(first + i);
+      }
+      loan = twins.lend(first, end);
     }
-    long known = writable ? PageDigest.NONE : digests.digest(page);
-    return known == PageDigest.NONE ? OptionalLong.empty() : OptionalLong.of(known);
+    try {
+      for (long page = first; page < end; page++) {
+        if (loan.address(page) != 0) {
+          sink.accept(page, digestOf(loan, page, digest));
+        } else if (known[(int) (page - first)] != PageDigest.NONE) {
+          sink.accept(page, known[(int) (page - first)]);
+        }
+      }
+    } finally {
+      endLoan(loan);
+    }
+  }
+
+  private static long digestOf(Twins.Loan loan, long page, PageDigest digest) {
+    long twin = loan.address(page);
+    return twin == 0 || loan.zeroedFrom(page) < PAGE ? PageDigest.NONE : digest.of(twin, PAGE);
   }
 
   /** Whether the kernel may keep more than {@link #FEW_BYTES}. */
@@ -680,23 +767,27 @@ public final class InodePages {
    * Has the kernel write back the changed pages, and keep them if it can. Waits as {@link #drop}
    * does. A failure is left for {@link #lastFailure}.
    */
-  public void writeBack(PageDropper kernel) {
-    writeBack(kernel, Range.ALL, () -> kernel.tryWriteBack(inode));
+  public void writeBack() {
+    writeBack(Range.ALL, kernel -> kernel.tryWriteBack(inode));
   }
 
   /** The same for a range, also while a program holds the lock of the inode. */
-  public void writeBack(PageDropper kernel, Range range) {
-    writeBack(kernel, range, () -> kernel.tryWriteBack(inode, range));
+  public void writeBack(Range range) {
+    writeBack(range, kernel -> kernel.tryWriteBack(inode, range));
   }
 
-  private void writeBack(PageDropper kernel, Range range, BooleanSupplier attempt) {
+  private void writeBack(Range range, Predicate<PageDropper> attempt) {
+    PageDropper kernel = evictor.kernel();
+    if (kernel == null) {
+      return;
+    }
     try {
-      if (mayBeDirty() && !attempt.getAsBoolean()) {
-        drop(kernel, range.from(), range.to());
+      if (mayBeDirty() && !attempt.test(kernel)) {
+        drop(range.from(), range.to());
       }
     } catch (FsException e) {
       if (e.errno() == Errno.EINTR) {
-        drop(kernel, range.from(), range.to()); // an unlock must not overtake the stores
+        drop(range.from(), range.to()); // an unlock must not overtake the stores
       } else {
         FsException refusal = lastFailure; // the kernel has turned its EDQUOT into EIO
         lastFailure = refusal == null ? e : new FsException(refusal.errno(), e.detail(), e);
@@ -722,46 +813,40 @@ public final class InodePages {
    * that arrives first. If that is the older one, the kernel would refuse access beyond the size in
    * it.
    */
-  public void drop(PageDropper kernel) {
-    drop(kernel, 0, Long.MAX_VALUE);
+  public void drop() {
+    drop(0, Long.MAX_VALUE);
   }
 
-  /** Has the kernel write back and drop the pages of a range, through {@link TwinEvictor}. */
+  /** The same for a range. */
   public void drop(long from, long to) {
-    evictor.drop(this, from, to);
+    dropAndAwaitStores(List.of(new Range(from, to)));
   }
 
-  public void drop(PageDropper kernel, long from, long to) {
-    dropAndAwaitStores(kernel, List.of(new Range(from, to)));
-  }
-
-  private void dropAndAwaitStores(PageDropper kernel, List<Range> ranges) {
-    drop(kernel, ranges, () -> kernel.dropAndAwaitStores(inode, ranges));
+  private void dropAndAwaitStores(List<Range> ranges) {
+    drop(ranges, kernel -> kernel.dropAndAwaitStores(inode, ranges));
   }
 
   /** As {@link #drop}, only so that the kernel reads the pages again. */
   public void dropStale(List<Range> ranges) {
-    if (!ranges.isEmpty()) {
-      evictor.dropStale(this, ranges);
-    }
-  }
-
-  void dropStale(PageDropper kernel, List<Range> ranges) {
-    drop(kernel, ranges, () -> kernel.dropStale(inode, ranges));
+    drop(ranges, kernel -> kernel.dropStale(inode, ranges));
   }
 
   /**
    * @param withStores drops the ranges, and returns false if pages may still come. Their twins then
    *     stay: without them, these pages would undo other hosts' stores.
    */
-  private void drop(PageDropper kernel, List<Range> ranges, BooleanSupplier withStores) {
+  private void drop(List<Range> ranges, Predicate<PageDropper> withStores) {
+    PageDropper kernel = evictor.kernel();
+    if (kernel == null || ranges.isEmpty()) {
+      return;
+    }
     long now = nextTime();
     boolean clean = !mayBeDirty();
     if (clean) {
       ranges.forEach(range -> kernel.dropUnchanged(inode, range));
       clean = !mayBeDirty(); // a program may have got a page meanwhile, and stored
     }
-    if (clean || withStores.getAsBoolean()) {
+    if (clean || withStores.test(kernel)) {
       ranges.forEach(range -> onDropped(range.from(), range.to(), now));
     }
   }
@@ -784,7 +869,7 @@ public final class InodePages {
    *
    * @param most the largest number of pages
    */
-  boolean evict(PageDropper kernel, int most) {
+  boolean evict(int most) {
     List<Range> ranges;
     synchronized (this) {
       ranges = twins.victims(most);
@@ -795,10 +880,10 @@ public final class InodePages {
     }
     for (Range range : ranges) {
       if (range.length() > SCATTERED_BYTES) {
-        writeBack(kernel, range); // a drop would send a request for each changed page
+        writeBack(range); // a drop would send a request for each changed page
       }
     }
-    dropAndAwaitStores(kernel, ranges);
+    dropAndAwaitStores(ranges);
     victims = List.of();
     return true;
   }

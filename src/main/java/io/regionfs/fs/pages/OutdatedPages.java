@@ -8,7 +8,6 @@ import io.regionfs.model.ExtentSet;
 import io.regionfs.posix.KernelPage;
 import java.util.BitSet;
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.function.IntFunction;
 import java.util.stream.LongStream;
 
@@ -93,13 +92,16 @@ final class OutdatedPages {
     suspected.forEach(
         window,
         window + WINDOW,
-        (from, to) -> {
-          for (int i = (int) (from - window) / PAGE; i < (to - window) / PAGE; i++) {
-            OptionalLong found = pages.digestOf(window / PAGE + i, digest);
-            recorded.set(i, found.isPresent());
-            kept[i] = found.orElse(PageDigest.NONE);
-          }
-        });
+        (from, to) ->
+            pages.digestsOf(
+                from / PAGE,
+                to / PAGE,
+                digest,
+                (page, found) -> {
+                  int i = (int) (page - window / PAGE);
+                  recorded.set(i);
+                  kept[i] = found;
+                }));
     if (recorded.isEmpty()) {
       return;
     }

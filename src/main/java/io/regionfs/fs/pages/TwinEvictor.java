@@ -1,7 +1,5 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.data.Changes.Range;
-import io.regionfs.data.ReadSink;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.memory.MemoryWatch;
@@ -110,39 +108,9 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
     }
   }
 
-  /**
-   * Has the kernel drop all pages of a file. See {@link PageDropper#dropPages} for who may call it.
-   */
-  public void drop(InodePages pages) {
-    drop(pages, 0, Long.MAX_VALUE);
-  }
-
-  /** The same with the pages of a range. */
-  public void drop(InodePages pages, long from, long to) {
-    PageDropper listener = kernel;
-    if (listener != null) {
-      pages.drop(listener, from, to);
-    }
-  }
-
-  void dropStale(InodePages pages, List<Range> ranges) {
-    PageDropper listener = kernel;
-    if (listener != null) {
-      pages.dropStale(listener, ranges);
-    }
-  }
-
-  int retrieve(InodeId inode, long offset, int length, ReadSink sink) {
-    PageDropper listener = kernel;
-    return listener == null ? -1 : listener.retrieve(inode, offset, length, sink);
-  }
-
-  /** See {@link InodePages#writeBack}. */
-  public void writeBack(InodePages pages) {
-    PageDropper listener = kernel;
-    if (listener != null) {
-      pages.writeBack(listener);
-    }
+  /** Null while nothing keeps pages. */
+  @Nullable PageDropper kernel() {
+    return kernel;
   }
 
   /** See {@link PageDropper#startWriteBacks}. */
@@ -230,7 +198,17 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   }
 
   Twins.Labels labelsOf(InodeId inode) {
-    return (address, page, zeroedFrom) -> memory.label(address, inode.value(), page, zeroedFrom);
+    return new Twins.Labels() {
+      @Override
+      public void label(long address, long page, int zeroedFrom) {
+        memory.label(address, inode.value(), page, zeroedFrom);
+      }
+
+      @Override
+      public void clear(long address) {
+        memory.label(address, 0, 0, 0);
+      }
+    };
   }
 
   @Override
@@ -265,10 +243,9 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
 
   private void dropWhileShort() {
     dropDue.set(false);
-    PageDropper listener = kernel;
     try {
-      while (listener != null && needsRoom()) {
-        if (!dropSome(listener)) {
+      while (kernel != null && needsRoom()) {
+        if (!dropSome()) {
           environment.sleep(Duration.ofMillis(10)); // the memory belongs to reads in progress
         }
       }
@@ -282,11 +259,11 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
   }
 
   /** Returns false if no page could be dropped. */
-  private boolean dropSome(PageDropper listener) {
+  private boolean dropSome() {
     boolean any = false;
     for (InodePages pages : watched.values()) {
       try {
-        any |= needsRoom() && pages.evict(listener, MOST_PAGES_AT_ONCE);
+        any |= needsRoom() && pages.evict(MOST_PAGES_AT_ONCE);
         memory.releaseExcess();
       } catch (RuntimeException e) {
         if (!worker.isClosed()) {

@@ -3,6 +3,7 @@ package io.regionfs.fs.pages;
 import io.regionfs.data.Changes.Range;
 import io.regionfs.model.ExtentSet;
 import io.regionfs.posix.KernelPage;
+import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -15,7 +16,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The addresses of the twins of one file's pages, by page number. They are kept in blocks of
  * neighbouring pages, so that a mapping that is read from end to end needs few objects. The blocks
- * are in the order in which the kernel got their pages. Not for several threads.
+ * are in the order in which the kernel got their pages. Not for several threads, except for the
+ * bytes of a {@link Loan}.
  */
 public final class Twins {
   private static final int PAGE = KernelPage.BYTES;
@@ -49,11 +51,46 @@ public final class Twins {
     final int[] zeroedFrom = new int[BLOCK_PAGES];
 
     int count;
+    int loans;
+
+    /** The twins that have left the block while it was on loan. */
+    List<Long> retired = List.of();
+  }
+
+  /**
+   * The twins that neighbouring pages had at one moment. Their memory stays valid until {@link
+   * #endLoan}, also if they are forgotten or replaced. So a thread can copy, compare and digest
+   * them without a lock.
+   */
+  static final class Loan {
+    private final long first;
+    private final long[] addresses;
+    private final int[] zeroedFrom;
+    private final List<Block> blocks = new ArrayList<>(1);
+
+    private Loan(long first, int count) {
+      this.first = first;
+      this.addresses = new long[count];
+      this.zeroedFrom = new int[count];
+    }
+
+    /** As {@link Twins#address}. */
+    long address(long page) {
+      return addresses[(int) (page - first)];
+    }
+
+    /** As {@link Twins#zeroedFrom}, of a page that has a twin. */
+    int zeroedFrom(long page) {
+      return zeroedFrom[(int) (page - first)];
+    }
   }
 
   /** Is told which page each twin belongs to, and each change of {@link #zeroedFrom}. */
   interface Labels {
     void label(long address, long page, int zeroedFrom);
+
+    /** The twin belongs to no page any more, although its memory is not given back yet. */
+    void clear(long address);
   }
 
   Twins(Labels labels) {
@@ -92,6 +129,47 @@ public final class Twins {
   int zeroedFrom(long page) {
     Block block = block(page / BLOCK_PAGES);
     return block == null ? PAGE : block.zeroedFrom[inBlock(page)];
+  }
+
+  /**
+   * @param end number of the page after the last
+   */
+  Loan lend(long first, long end) {
+    Loan loan = new Loan(first, (int) (end - first));
+    for (long page = first, part; page < end; page += part) {
+      part = Math.min(end - page, BLOCK_PAGES - inBlock(page));
+      Block block = block(page / BLOCK_PAGES);
+      if (block != null) {
+        block.loans++;
+        loan.blocks.add(block);
+        int to = (int) (page - first);
+        System.arraycopy(block.addresses, inBlock(page), loan.addresses, to, (int) part);
+        System.arraycopy(block.zeroedFrom, inBlock(page), loan.zeroedFrom, to, (int) part);
+      }
+    }
+    return loan;
+  }
+
+  void endLoan(Loan loan, Taker taker) {
+    for (Block block : loan.blocks) {
+      if (--block.loans == 0 && !block.retired.isEmpty()) {
+        taker.give(block.retired.stream().mapToLong(Long::longValue).toArray());
+        block.retired = List.of();
+      }
+    }
+  }
+
+  /** A twin leaves its block. Returns its address if its memory is free now, and otherwise 0. */
+  private long retire(Block block, long address) {
+    if (block.loans == 0 || address == 0) {
+      return address;
+    }
+    labels.clear(address); // or the next process might take it for the page's twin
+    if (block.retired.isEmpty()) {
+      block.retired = new ArrayList<>();
+    }
+    block.retired.add(address);
+    return 0;
   }
 
   /** The first page of each block that has twins, in ascending order. */
@@ -145,7 +223,7 @@ public final class Twins {
    *
    * @param first number of the first page
    * @param addresses of the new twins; 0 for a page that gets none. When this returns, the array
-   *     has the addresses of the twins that were replaced
+   *     has the addresses of the twins that were replaced and are not on loan
    */
   void put(long first, long[] addresses, long givenAt) {
     Block block = null;
@@ -163,7 +241,7 @@ public final class Twins {
       block.addresses[at] = addresses[i];
       block.givenAt[at] = givenAt;
       markZeroed(block, page, PAGE);
-      addresses[i] = old;
+      addresses[i] = retire(block, old);
     }
   }
 
@@ -226,8 +304,7 @@ public final class Twins {
   }
 
   /** Returns whether the block has no twins left. */
-  private static boolean forget(
-      long number, Block block, long first, long end, long before, Taker taker) {
+  private boolean forget(long number, Block block, long first, long end, long before, Taker taker) {
     long start = number * BLOCK_PAGES;
     int from = (int) Math.max(0, Math.min(BLOCK_PAGES, first - start));
     int to = (int) Math.max(0, Math.min(BLOCK_PAGES, end - start));
@@ -235,7 +312,7 @@ public final class Twins {
     int count = 0;
     for (int i = from; i < to; i++) {
       if (block.addresses[i] != 0 && block.givenAt[i] < before) {
-        gone[count++] = block.addresses[i];
+        gone[count++] = retire(block, block.addresses[i]);
         block.addresses[i] = 0;
       }
     }

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.data.Changes.Range;
 import io.regionfs.testing.Seeds;
+import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -23,7 +25,22 @@ public class TwinsTest {
   private static final int PAGES = 100;
   private static final int ROOM = 32768;
 
-  private final Twins twins = new Twins((address, page, zeroedFrom) -> {});
+  /** The twins that the next process would take over. */
+  private final Set<Long> labelled = new TreeSet<>();
+
+  private final Twins twins =
+      new Twins(
+          new Twins.Labels() {
+            @Override
+            public void label(long address, long page, int zeroedFrom) {
+              labelled.add(address);
+            }
+
+            @Override
+            public void clear(long address) {
+              labelled.remove(address);
+            }
+          });
   private final Map<Long, long[]> model = new LinkedHashMap<>();
   private final Set<Long> given = new TreeSet<>();
   private long nextAddress = 1;
@@ -109,6 +126,52 @@ public class TwinsTest {
     }
     forget(0, Long.MAX_VALUE / PAGE + 1, Long.MAX_VALUE);
     assertThat(twins.victims(PAGES)).isEmpty();
+  }
+
+  @Test
+  void aTwinIsGivenBackOnceAndNotWhileItIsOnLoan() {
+    long seed = Seeds.choose();
+    Random random = new Random(seed);
+    Deque<Twins.Loan> loans = new ArrayDeque<>();
+    Deque<Set<Long>> lent = new ArrayDeque<>();
+    Twins.Taker memory =
+        pages -> {
+          for (long address : set(pages)) {
+            assertThat(lent.stream().anyMatch(one -> one.contains(address)))
+                .as("on loan, seed %d", seed)
+                .isFalse();
+            assertThat(given.add(address)).as("first time, seed %d", seed).isTrue();
+            labelled.remove(address);
+          }
+        };
+    for (int i = 0; i < 5_000; i++) {
+      long first = random.nextInt(PAGES);
+      long end = first + 1 + random.nextInt(40);
+      int event = random.nextInt(5);
+      if (event == 0) {
+        long[] addresses = LongStream.range(first, end).map(page -> nextAddress++).toArray();
+        twins.put(first, addresses, i);
+        memory.give(addresses);
+      } else if (event == 1) {
+        twins.forget(first, end, Long.MAX_VALUE, memory);
+      } else if (event == 2) {
+        Twins.Loan loan = twins.lend(first, end);
+        long[] addresses = LongStream.range(first, end).map(loan::address).toArray();
+        assertThat(addresses).isEqualTo(LongStream.range(first, end).map(twins::address).toArray());
+        loans.add(loan);
+        lent.add(set(addresses));
+      } else if (!loans.isEmpty()) {
+        lent.remove();
+        twins.endLoan(loans.remove(), memory);
+      }
+      assertThat(labelled)
+          .as("seed %d", seed)
+          .isEqualTo(set(twins.pages().map(twins::address).toArray()));
+    }
+    lent.clear();
+    loans.forEach(loan -> twins.endLoan(loan, memory));
+    twins.forget(0, Long.MAX_VALUE / PAGE + 1, Long.MAX_VALUE, memory);
+    assertThat(given).hasSize((int) nextAddress - 1);
   }
 
   /** Reads an array 32 pages at a time, and returns the share of the room that it has found. */
