@@ -55,6 +55,7 @@ class KernelFileTest {
         "READ, READ, WRITE APPEND LENGTHEN",
         "READ, READ LOOKUP, STAT LOOKUP, APPEND LENGTHEN",
         "READ, READ LOOKUP, WRITE_PAGES APPEND",
+        "READ, READ STAT, READ LOOKUP, OTHER_RECALLS",
         "STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, WRITE_PAGES, STAT LOOKUP"
       })
   void aGrowingFileKeepsItsBytesAndNobodyWaitsForATimer(String programs) {
@@ -188,6 +189,19 @@ class KernelFileTest {
           });
     }
     assertThat(repeated).hasPositiveValue();
+  }
+
+  @Test
+  void readersFindOldBytesUnlessARecallRevokesThePages() {
+    assertThatThrownBy(
+            () ->
+                race(
+                    Release.LINUX_7_3,
+                    "READ, READ, OTHER_RECALLS",
+                    2000,
+                    Long.MAX_VALUE,
+                    host -> host.announcesRecalls = false))
+        .hasMessageContaining("read byte");
   }
 
   @Test

@@ -68,6 +68,9 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   /** False takes the second rule out. */
   boolean announcesStores = true;
 
+  /** False keeps a recall from the state machine. */
+  boolean announcesRecalls = true;
+
   private final TwinEvictor memory = new TwinEvictor(SystemEnvironment.ofProcess(), 1 << 20);
   private final InodePages twins = new InodePages(INODE, memory);
   private final Region region = fake(Region.class, this::serve);
@@ -255,6 +258,18 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
       ((ReadSink) with[3]).accept(address, count);
     }
     return null;
+  }
+
+  /** Runs a change by another host, between two leases. */
+  void afterRecall(Runnable change) {
+    leased = false;
+    threads.preempt();
+    if (announcesRecalls) {
+      boolean unused = state.onLeaseEnded();
+    }
+    threads.preempt();
+    change.run();
+    leased = true;
   }
 
   /** Runs a call of this host that changes the file. */

@@ -41,7 +41,8 @@ final class ModelRace {
     REFRESH,
     OTHER_OVERWRITES,
     OTHER_APPENDS,
-    OTHER_SHORTENS
+    OTHER_SHORTENS,
+    OTHER_RECALLS
   }
 
   private final ModelHost host;
@@ -128,11 +129,17 @@ final class ModelRace {
       case OTHER_OVERWRITES -> overwrite(anyRecord(), threads.random.nextInt(2));
       case OTHER_APPENDS -> host.writeAtHome(end(), newRecord(end()));
       case OTHER_SHORTENS -> shorten();
+      case OTHER_RECALLS -> host.afterRecall(this::replaceOrAppend);
     }
   }
 
   private long anyRecord() {
     return (long) RECORD * threads.random.nextInt(host.file().length / RECORD);
+  }
+
+  private void replaceOrAppend() {
+    long at = threads.random.nextBoolean() ? anyRecord() : end();
+    host.writeAtHome(at, newRecord(at));
   }
 
   private void overwrite(long record, int value) {
