@@ -365,7 +365,7 @@ class FileLocksTest {
       }
       switch (end) {
         case "unlock" -> locked.lock(posix(1, Kind.UNLOCK, 0, END), false);
-        case "close" -> locked.flush(1);
+        case "close" -> assertThat(refusal(() -> locked.flush(1))).contains(Errno.EIO);
         default -> locked.close();
       }
       if (store != LateStore.WRITTEN_BACK_IN_VAIN) {
