@@ -10,6 +10,7 @@ import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.BitSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -98,6 +99,14 @@ final class MappedPages implements FileSystem.ForgetListener {
     sink.accept(copy, count);
     Memory.free(copy);
     return count;
+  }
+
+  /** Of the file's first pages, those that the kernel does not have. */
+  BitSet absentOf(int count) {
+    BitSet absent = new BitSet();
+    absent.set(0, count);
+    locked(() -> pages.keySet().forEach(start -> absent.clear((int) (start / PAGE))));
+    return absent;
   }
 
   /** Faults and write-backs use this descriptor from now on. */

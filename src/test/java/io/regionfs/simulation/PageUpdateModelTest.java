@@ -157,7 +157,10 @@ class PageUpdateModelTest extends WorstMoments {
       if (!polls && !holes) {
         assertThat(comparedPages()).isLessThanOrEqualTo(changed.cardinality());
       }
+      BitSet droppedBehindTheScan = mapping.absentOf(PAGES);
+      assertThat(droppedBehindTheScan.stream()).allMatch(page -> polls && changed.get(page));
       forgetCosts();
+      changed.or(droppedBehindTheScan); // the next round fetches them
     }
   }
 
