@@ -428,8 +428,7 @@ def main() -> int:
             elif options.victim_has_metadata:
                 mount(work, "b", mount(work, "a", None, options.o, options.first), "")
             else:
-                access = "" if options.first == REGIONFS else "no_secret"  # 0.9.0 knows no default secret
-                mount(work, "a", mount(work, "b", None, access), options.o, options.first)
+                mount(work, "a", mount(work, "b", None, "", options.first), options.o, options.first)
             hurt(options, work, workers)
             return 0
         except (AssertionError, OSError, subprocess.TimeoutExpired) as failure:

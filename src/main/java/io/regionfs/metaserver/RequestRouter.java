@@ -93,7 +93,7 @@ final class RequestRouter {
     }
     now.heard(request);
     return switch (request.getCallCase()) {
-      case PING -> withVersion(now, CompletableFuture.completedFuture(FixedReplies.DONE));
+      case PING -> CompletableFuture.completedFuture(FixedReplies.DONE);
       case QUERY -> query(now, request);
       case OPERATION -> operation(now, request);
       case LOCKS -> now.locks.onCall(request.getNode(), request.getLocks());

@@ -18,6 +18,7 @@ import io.regionfs.proto.Open;
 import io.regionfs.proto.OpenSession;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
+import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Sender;
@@ -132,8 +133,9 @@ final class LeaderCalls implements AutoCloseable {
     try {
       gate.accept(clusterVersion.get());
     } catch (FsException refusal) {
-      ask(Request.newBuilder().setPing(Ping.getDefaultInstance()));
-      gate.accept(clusterVersion.get());
+      Query.Builder service = Query.newBuilder().setService(Ping.getDefaultInstance());
+      int named = ask(Request.newBuilder().setQuery(service)).getService().getClusterVersion();
+      gate.accept(clusterVersion.accumulateAndGet(named, Math::max));
     }
   }
 
