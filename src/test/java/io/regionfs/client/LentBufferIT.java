@@ -6,21 +6,20 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.regionfs.Region;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.JsonFields;
+import java.io.BufferedReader;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.io.RandomAccessFile;
 import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.MappedByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystem;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.UserDefinedFileAttributeView;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -69,23 +68,44 @@ class LentBufferIT {
     }
   }
 
-  /** The program and a mapping store into alternate words of one page. */
+  /**
+   * The program and a mapping store into alternate words of one page. Another process maps it: a
+   * page fault of this JVM could wait for a thread that a safepoint has stopped.
+   */
   private static void mapped(Path file, ByteBuffer memory) throws IOException {
+    String steps =
+        """
+        import mmap, os, sys
+        fd = os.open(sys.argv[1], os.O_RDWR)
+        page = mmap.mmap(fd, 4096, offset=2 << 20)
+        for i in range(0, 4096, 16):
+            page[i:i + 8] = bytes([255]) * 8
+        input("stored\\n")
+        page.flush()
+        input("flushed\\n")
+        os.getxattr(fd, "user.regionfs.refresh")
+        print(set(page[:]))
+        """;
     int page = 2 << 20;
-    try (FileChannel open =
-        FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-      MappedByteBuffer mapping = open.map(FileChannel.MapMode.READ_WRITE, page, 4096);
-      for (int i = 0; i < 4096; i += 16) {
-        mapping.putLong(i, -1);
-        memory.putLong(page + i + 8, -1);
+    Process mapper =
+        new ProcessBuilder("python3", "-c", steps, file.toString())
+            .redirectErrorStream(true)
+            .start();
+    try (BufferedReader says = mapper.inputReader();
+        PrintWriter goOn = new PrintWriter(mapper.outputWriter(), true)) {
+      assertThat(says.readLine()).isEqualTo("stored");
+      for (int i = 8; i < 4096; i += 16) {
+        memory.putLong(page + i, -1);
       }
-      mapping.force();
+      goOn.println();
+      assertThat(says.readLine()).isEqualTo("flushed");
       assertThat(memory.slice(page, 4096)).as("both stores").isEqualTo(filled((byte) -1));
 
       memory.put(page, filled((byte) 5).array());
-      Files.getFileAttributeView(file, UserDefinedFileAttributeView.class)
-          .write("regionfs.refresh", ByteBuffer.allocate(1));
-      assertThat(mapping).as("after a refresh").isEqualTo(filled((byte) 5));
+      goOn.println();
+      assertThat(says.lines()).as("after a refresh").containsExactly("{5}");
+    } finally {
+      mapper.destroyForcibly().onExit().join();
     }
   }
 
