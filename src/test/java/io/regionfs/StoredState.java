@@ -20,6 +20,9 @@ public enum StoredState {
    */
   FIRST_RELEASE("/format-1/state.tar.gz"),
 
+  /** Of a mount of commit b45da8c, with a small tree. log/ is its metadata service's directory. */
+  RELEASE_0_2_0("/release-0.2.0/state.tar.gz"),
+
   /**
    * Of the metadata service of commit 1f25d6e7, with three hosts of which one was lost. They have
    * used copies, stripes, spill-over, moves, seals, quotas, eviction, a cache, locks, and delegated

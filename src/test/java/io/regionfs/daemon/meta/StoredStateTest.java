@@ -98,6 +98,19 @@ class StoredStateTest {
   }
 
   @Test
+  void theSecondReleaseKeepsItsNamesLinksAndAttributes() throws Exception {
+    StoredState.RELEASE_0_2_0.unpack(Files.createDirectory(directory.resolve("release")));
+    open(
+        "release/log",
+        state ->
+            assertThat(tree(state))
+                .contains("/tree/sub/f1: ", "/tree/moved: ", "/late/f: ", " -> tree/sub/f1")
+                .containsPattern("/tree/sub/f2: \\d+ FILE 600 ")
+                .containsPattern("/link: .* links 2 size 300000 .* user.note=4#")
+                .doesNotContain("/f3"));
+  }
+
+  @Test
   void theLogAndTheSnapshotOfTheThirdReleaseGiveWhatTheyGave() throws Exception {
     openBoth(
         StoredState.RELEASE_0_3_0,
