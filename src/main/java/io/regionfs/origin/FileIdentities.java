@@ -90,7 +90,7 @@ record FileIdentities(Filesystems filesystems, Images images, boolean immutable)
   /** Asks no server, so that an import still costs one request for each file. */
   private FileIdentity find(int directory, String name, FileStat stat) throws IOException {
     Mount mount = filesystems.mountOf(stat);
-    Kind kind = Kind.of(mount.type(), mount.source(), mount.options());
+    Kind kind = filesystems.kindOf(stat);
     if (kind == Kind.SHARED) {
       return FileIdentity.lasting(Long.toString(stat.inode()));
     } else if (kind == Kind.FUSE_IMAGE) {

@@ -22,6 +22,7 @@ final class Filesystems {
       Pattern.compile("nfs4?|cifs|smb3|afs|gpfs|9p|virtiofs|fuse.*");
 
   private final Map<Long, Mount> mounts = new ConcurrentHashMap<>();
+  private final Map<Long, FileIdentities.Kind> kinds = new ConcurrentHashMap<>();
   private final Map<Long, Set<String>> unsupportedAcls = new ConcurrentHashMap<>();
 
   /** Asks the first directory of each filesystem which kinds of ACL the filesystem lacks. */
@@ -51,6 +52,15 @@ final class Filesystems {
   /** Whether a server decides who may use the file, by rules that its mode need not show. */
   boolean serverDecides(FileStat file) {
     return WITH_SERVER.matcher(mountOf(file).type()).matches();
+  }
+
+  FileIdentities.Kind kindOf(FileStat file) {
+    return kinds.computeIfAbsent(
+        file.filesystem(),
+        numbers -> {
+          Mount mount = mountOf(file);
+          return FileIdentities.Kind.of(mount.type(), mount.source(), mount.options());
+        });
   }
 
   /** Has an empty type for a device without a mount of its own, such as a subvolume of btrfs. */
