@@ -197,8 +197,10 @@ class NewFileFaultsTest extends WorstMoments {
     maker.kill();
     maker.loseMemory();
     outages.onPowerLoss(maker);
+    Runnable discard = cluster.network.isolate(maker.name); // what it has sent must not arrive
     reconnect.run();
     cluster.awaitLeaseEnd(maker);
+    discard.run();
     cluster.startAgain(maker);
     cluster.pass(Duration.ofSeconds(10));
 
