@@ -19,6 +19,7 @@ import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.Memory;
 import io.regionfs.proto.Allocate;
@@ -286,10 +287,18 @@ final class DataCalls {
   private LentRegion find(HomeCall call) {
     InodeId inode = new InodeId(call.getInode());
     if (call.getCopy() == 0) {
-      return memory.find(inode);
+      return findOnArrival(inode);
     }
     LentRegion cached = memory.spare().find(inode, call.getCopy());
     return cached != null ? cached : memory.heldCopies().find(inode, call.getCopy());
+  }
+
+  private LentRegion findOnArrival(InodeId inode) {
+    try {
+      return memory.find(inode);
+    } catch (NotPrimaryException e) {
+      throw e.onArrival(true);
+    }
   }
 
   /** EAGAIN while another host may have replaced this one. */

@@ -55,7 +55,7 @@ final class HomeReplies {
     return e instanceof NotPrimaryException moved
         ? refusal.toBuilder()
             .setNotPrimary(
-                NotPrimary.newBuilder().setInode(moved.inode().value()).setVersion(moved.version()))
+                NotPrimary.newBuilder().setInode(moved.inode().value()).setVersion(moved.version()).setOnArrival(moved.isOnArrival()))
             .build()
         : refusal;
   }

@@ -14,8 +14,13 @@ public final class NotPrimaryException extends FsException {
 
   private final InodeId inode;
   private final long version;
+  private final boolean onArrival;
 
   public NotPrimaryException(InodeId inode, long version) {
+    this(inode, version, false);
+  }
+
+  public NotPrimaryException(InodeId inode, long version, boolean onArrival) {
     super(
         Errno.EIO,
         version == UNKNOWN
@@ -27,6 +32,20 @@ public final class NotPrimaryException extends FsException {
                 + " of its layout");
     this.inode = inode;
     this.version = version;
+    this.onArrival = onArrival;
+  }
+
+  /**
+   * Whether the part had left before the operation's first attempt began there. Otherwise that may
+   * have reached the backups, or have moved with the part.
+   */
+  public boolean isOnArrival() {
+    return onArrival;
+  }
+
+  /** The same refusal with another {@link #isOnArrival}. */
+  public NotPrimaryException onArrival(boolean known) {
+    return new NotPrimaryException(inode, version, known);
   }
 
   public InodeId inode() {

@@ -617,6 +617,10 @@ public final class LentRegion {
     return role;
   }
 
+  void requireOnArrival() {
+    lock.requireOnArrival();
+  }
+
   /** Who uses the region after it is gone hears this version. */
   void leftInVersion(long version) {
     lock.leftInVersion(version);

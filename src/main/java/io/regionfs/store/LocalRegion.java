@@ -169,6 +169,7 @@ public final class LocalRegion implements Region {
     if (length == 0) {
       return region.stat().size();
     }
+    region.requireOnArrival();
     region.appendTurn().enter();
     try {
       long offset =

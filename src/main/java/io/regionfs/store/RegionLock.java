@@ -234,7 +234,14 @@ final class RegionLock {
     return first;
   }
 
-  private FsException isGone() {
+  /** For an operation that has not begun anything yet. */
+  void requireOnArrival() {
+    if (gone) {
+      throw isGone().onArrival(true);
+    }
+  }
+
+  private NotPrimaryException isGone() {
     return new NotPrimaryException(inode, leftInVersion);
   }
 }

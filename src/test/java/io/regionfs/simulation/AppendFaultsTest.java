@@ -277,6 +277,58 @@ class AppendFaultsTest extends WorstMoments {
     }
   }
 
+  /** The former home has refused the append at once, so the new one need not remember it. */
+  @ParameterizedTest
+  @CsvSource({"true, 8", "false, 8", "false, 100000"})
+  void anAppendUnderALayoutFromBeforeAMoveSurvivesAKillOfTheNewHome(boolean local, int bytes)
+      throws InterruptedException {
+    List<NodeHost.Node> nodes = start(3);
+    NodeHost target = cluster.nodes.get(2);
+    InodeId file = makeFile(nodes.get(0), InodeId.ROOT);
+    Program writer = new Program(nodes.get(local ? 0 : 1));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      var unused = cluster.operator().move(file, cluster.nodes.get(0).id(), target.name);
+      Predicate<Network.Call> first =
+          atHome(call -> call.getInode() == file.value()).and(call -> call.to().equals(target.name));
+      List<Network.Call> sent = cluster.network.record(first);
+      Runnable deliver = cluster.network.drop(first);
+      var appended = cluster.runInBackground(() -> writer.write(open, 0, bytes, 2, true));
+      cluster.await(() -> !sent.isEmpty(), () -> "the new home is not called");
+      target.kill();
+      deliver.run();
+      cluster.startAgain(target);
+
+      assertThat(cluster.join(appended)).isTrue();
+      assertThat(open.stat().size()).isEqualTo(8 + bytes);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {8, 100_000})
+  void anUnansweredAppendIsNotMadeAgainAfterItsFormerHomeHasRefusedIt(int bytes)
+      throws InterruptedException {
+    List<NodeHost.Node> nodes = start(3);
+    InodeId file = makeFile(nodes.get(0), InodeId.ROOT);
+    Program writer = new Program(nodes.get(1));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      Runnable answer =
+          loseAnswers(
+              atHome(call -> call.hasAppend() || call.hasStore())
+                  .and(call -> call.from().equals(cluster.nodes.get(1).name)));
+      var appended = cluster.runInBackground(() -> writer.write(open, 0, bytes, 2, true));
+      cluster.pass(Duration.ofMillis(500));
+      var unused =
+          cluster.operator().move(file, cluster.nodes.get(0).id(), cluster.nodes.get(2).name);
+      assertThat(appended).isNotDone();
+      answer.run();
+
+      assertThat(cluster.join(appended)).isTrue();
+      assertThat(open.stat().size()).isEqualTo(8 + bytes);
+    }
+  }
+
   @Test
   void aWaitingAppendFollowsAMoveToAHostThatHasJustStarted() throws InterruptedException {
     List<NodeHost.Node> nodes = start(2);

@@ -176,7 +176,13 @@ public final class HomeClient {
         end();
         granted(reply);
       }
-      return reply;
+      return unanswered && reply.hasNotPrimary() ? afterAnotherAttempt(reply) : reply;
+    }
+
+    private static Reply afterAnotherAttempt(Reply refusal) {
+      Reply.Builder later = refusal.toBuilder();
+      later.getNotPrimaryBuilder().clearOnArrival();
+      return later.build();
     }
 
     private Request withAge(Request numbered) {
@@ -215,7 +221,7 @@ public final class HomeClient {
   public static HomeReply granted(Reply reply) {
     if (reply.hasNotPrimary()) {
       NotPrimary refusal = reply.getNotPrimary();
-      throw new NotPrimaryException(new InodeId(refusal.getInode()), refusal.getVersion());
+      throw new NotPrimaryException(new InodeId(refusal.getInode()), refusal.getVersion(), refusal.getOnArrival());
     }
     if (reply.getErrno() != 0) {
       throw new FsException(Errno.of(reply.getErrno()), reply.getDetail());

@@ -14,6 +14,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.RequestProgress;
 import java.time.Instant;
@@ -285,7 +286,7 @@ public final class LayoutRegion implements Region {
         return region.append(source, position, length, id);
       } catch (FsException | PartFailure e) {
         FsException why = e instanceof PartFailure part ? part.failure() : (FsException) e;
-        if (e instanceof PartFailure part && part.isWithoutEffect()) {
+        if (isWithoutEffect(e)) {
           sentTo = null;
         } else if (why.errno() == Errno.ENOSPC) {
           long made = findEarlier(region, home);
@@ -296,6 +297,12 @@ public final class LayoutRegion implements Region {
         }
         throw e;
       }
+    }
+
+    private static boolean isWithoutEffect(RuntimeException failure) {
+      return failure instanceof PartFailure part
+          ? part.isWithoutEffect()
+          : failure instanceof NotPrimaryException refusal && refusal.isOnArrival();
     }
 
     /**

@@ -12,6 +12,7 @@ import io.regionfs.data.homes.HomeClient;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.UnknownAppendException;
 import io.regionfs.proto.Append;
 import io.regionfs.proto.AppendReply;
@@ -115,18 +116,31 @@ final class RemoteAppender {
 
   /** Appends through memory that the home provides. The home then writes all bytes at once. */
   private long appendStaged(HomeCall.Builder call, int length, Local local, long id) {
-    while (true) {
-      Store staged =
-          region.untilDone(transfer -> ForwardedWriter.stageAppend(transfer, length, local));
+    for (boolean first = true; ; first = false) {
       try {
-        HomeReply reply = inTurn(call.clone().setStore(staged.toBuilder().setId(id)), length);
-        region.noteStored(reply);
-        return reply.getAppend().getOffset();
-      } catch (FsException e) {
-        if (e.errno() != Errno.ESTALE) {
-          throw e;
+        long offset = tryAppendStaged(call, length, local, id);
+        if (offset >= 0) {
+          return offset;
         }
+      } catch (NotPrimaryException e) {
+        throw first ? e : e.onArrival(false);
       }
+    }
+  }
+
+  /** Returns −1 if the home has taken its memory back. */
+  private long tryAppendStaged(HomeCall.Builder call, int length, Local local, long id) {
+    Store staged =
+        region.untilDone(transfer -> ForwardedWriter.stageAppend(transfer, length, local));
+    try {
+      HomeReply reply = inTurn(call.clone().setStore(staged.toBuilder().setId(id)), length);
+      region.noteStored(reply);
+      return reply.getAppend().getOffset();
+    } catch (FsException e) {
+      if (e.errno() != Errno.ESTALE) {
+        throw e;
+      }
+      return -1;
     }
   }
 
