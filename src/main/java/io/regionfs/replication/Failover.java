@@ -206,6 +206,7 @@ final class Failover implements AutoCloseable {
   private void findPrimary(InodeId inode) {
     Held backup = held.all().get(inode);
     if (backup != null && lacksPrimary(inode, backup, homes::isAlive)) {
+      replicator.incoming().journals().finishNow(backup.number());
       logged(() -> replacePrimary(inode, backup, false));
     }
   }

@@ -9,6 +9,7 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
+import io.regionfs.model.Name;
 import io.regionfs.proto.Reply;
 import io.regionfs.replication.IncomingReplicas;
 import java.time.Duration;
@@ -138,6 +139,45 @@ class FailOverFaultsTest extends WorstMoments {
 
     try (OpenFile open = home.files().open(file, Program.O_RDONLY, Program.CALLER)) {
       assertThat(new Program(home.node()).read(open, 0, 8)).containsExactly(1);
+    }
+  }
+
+  /** The backup's new process has not sent the journal yet from which it has the copy. */
+  @Test
+  void aRestartedBackupOfAJournalReplacesAHomeThatIsBackWithoutItsMemory() {
+    cluster.addAll(2, AMPLE_BYTES);
+    NodeHost home = cluster.nodes.get(0);
+    NodeHost backup = cluster.nodes.get(1);
+    InodeId top = directory(home.node(), "replicas", "2");
+    awaitDelegation(home, top, top);
+    InodeId file = InodeId.ROOT;
+    for (String name : List.of("a", "b", "c", "d")) { // the first ones open the journal's backup
+      var made = home.files().create(top, Name.of(name), 0666, Program.O_RDWR, Program.CALLER);
+      try (OpenFile open = made.file()) {
+        new Program(home.node()).write(open, 0, 8, 1, false);
+      }
+      file = made.attributes().inode();
+    }
+    home.files().sync();
+    cluster.pass(Duration.ofMillis(200)); // the backup applies the journal
+    backup.kill();
+    Runnable endNotices = backup.announceSuccessor();
+    var unused = Programs.list(start(1).get(0), top); // takes the directory back
+    home.kill();
+    home.loseMemory();
+    cluster.startAgain(home);
+
+    try (OpenFile open = home.files().open(file, Program.O_RDONLY, Program.CALLER)) {
+      Runnable send =
+          cluster.network.hold(
+              call -> call.from().equals(backup.name) && call.request().getOperation().getDelegated().getNode() == home.id().value());
+      var read = cluster.inBackground(() -> new Program(home.node()).read(open, 0, 8));
+      endNotices.run();
+      cluster.startAgain(backup);
+      cluster.pass(Duration.ofSeconds(3));
+      send.run();
+
+      assertThat(cluster.join(read)).containsExactly(1);
     }
   }
 
