@@ -55,7 +55,10 @@ final class HomeReplies {
     return e instanceof NotPrimaryException moved
         ? refusal.toBuilder()
             .setNotPrimary(
-                NotPrimary.newBuilder().setInode(moved.inode().value()).setVersion(moved.version()).setOnArrival(moved.isOnArrival()))
+                NotPrimary.newBuilder()
+                    .setInode(moved.inode().value())
+                    .setVersion(moved.version())
+                    .setOnArrival(moved.isOnArrival()))
             .build()
         : refusal;
   }

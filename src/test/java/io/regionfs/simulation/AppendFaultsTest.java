@@ -290,7 +290,8 @@ class AppendFaultsTest extends WorstMoments {
       writer.write(open, 0, 8, 1, true);
       var unused = cluster.operator().move(file, cluster.nodes.get(0).id(), target.name);
       Predicate<Network.Call> first =
-          atHome(call -> call.getInode() == file.value()).and(call -> call.to().equals(target.name));
+          atHome(call -> call.getInode() == file.value())
+              .and(call -> call.to().equals(target.name));
       List<Network.Call> sent = cluster.network.record(first);
       Runnable deliver = cluster.network.drop(first);
       var appended = cluster.runInBackground(() -> writer.write(open, 0, bytes, 2, true));

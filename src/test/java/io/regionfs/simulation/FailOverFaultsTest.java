@@ -8,8 +8,8 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
-import io.regionfs.model.NodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
 import io.regionfs.proto.Reply;
 import io.regionfs.replication.IncomingReplicas;
 import java.time.Duration;
@@ -170,7 +170,10 @@ class FailOverFaultsTest extends WorstMoments {
     try (OpenFile open = home.files().open(file, Program.O_RDONLY, Program.CALLER)) {
       Runnable send =
           cluster.network.hold(
-              call -> call.from().equals(backup.name) && call.request().getOperation().getDelegated().getNode() == home.id().value());
+              call ->
+                  call.from().equals(backup.name)
+                      && call.request().getOperation().getDelegated().getNode()
+                          == home.id().value());
       var read = cluster.inBackground(() -> new Program(home.node()).read(open, 0, 8));
       endNotices.run();
       cluster.startAgain(backup);

@@ -221,7 +221,8 @@ public final class HomeClient {
   public static HomeReply granted(Reply reply) {
     if (reply.hasNotPrimary()) {
       NotPrimary refusal = reply.getNotPrimary();
-      throw new NotPrimaryException(new InodeId(refusal.getInode()), refusal.getVersion(), refusal.getOnArrival());
+      throw new NotPrimaryException(
+          new InodeId(refusal.getInode()), refusal.getVersion(), refusal.getOnArrival());
     }
     if (reply.getErrno() != 0) {
       throw new FsException(Errno.of(reply.getErrno()), reply.getDetail());
