@@ -4,7 +4,9 @@ import static io.regionfs.simulation.MappedPages.PAGE;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Metadata;
+import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -171,6 +173,7 @@ final class MappedArrays {
   private void copy(Program program, StoredArray array) {
     NodeHost.Node node = program.node;
     StoredArray.Copy copy = array.new Copy();
+    boolean mayBeRefused = cluster.consensus.read(Namespace::clusterVersion) < ClusterVersion.LATEST;
     array.tell(node, "copy ...");
     try {
       var unused = node.calls().xattr(directory, attribute("regionfs.write_back"));
@@ -189,7 +192,9 @@ final class MappedArrays {
       }
       array.tell(node, "is copied");
     } catch (FsException e) {
-      requireExplained(array, e);
+      if (!(mayBeRefused && e.errno() == Errno.EOPNOTSUPP)) {
+        requireExplained(array, e);
+      }
     }
   }
 
