@@ -384,8 +384,8 @@ final class LeaderCalls implements AutoCloseable {
         return reply;
       }
       request = first.toBuilder().clearFirstAttempt().build();
+      findAnother(asked, reply); // first, or the next call would go to the same replica
       checkPatience(start);
-      findAnother(asked, reply);
       long term = search.target().term();
       if (term > followed) { // a new leader is known: try it at once
         followed = term;
