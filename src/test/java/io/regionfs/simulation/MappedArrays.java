@@ -173,7 +173,8 @@ final class MappedArrays {
   private void copy(Program program, StoredArray array) {
     NodeHost.Node node = program.node;
     StoredArray.Copy copy = array.new Copy();
-    boolean mayBeRefused = cluster.consensus.read(Namespace::clusterVersion) < ClusterVersion.LATEST;
+    boolean mayBeRefused =
+        cluster.consensus.read(Namespace::clusterVersion) < ClusterVersion.LATEST;
     array.tell(node, "copy ...");
     try {
       var unused = node.calls().xattr(directory, attribute("regionfs.write_back"));
