@@ -6,7 +6,6 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Metadata;
-import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -173,8 +172,7 @@ final class MappedArrays {
   private void copy(Program program, StoredArray array) {
     NodeHost.Node node = program.node;
     StoredArray.Copy copy = array.new Copy();
-    boolean mayBeRefused =
-        cluster.consensus.read(Namespace::clusterVersion) < ClusterVersion.LATEST;
+    boolean mayBeRefused = !hasAnyNodeHeardOfTheRise();
     array.tell(node, "copy ...");
     try {
       var unused = node.calls().xattr(directory, attribute("regionfs.write_back"));
@@ -197,6 +195,11 @@ final class MappedArrays {
         requireExplained(array, e);
       }
     }
+  }
+
+  private boolean hasAnyNodeHeardOfTheRise() {
+    return cluster.running().stream()
+        .anyMatch(host -> host.metadata().clusterVersion() == ClusterVersion.LATEST);
   }
 
   private static boolean isMarked(NodeHost.Node node, InodeId inode) {

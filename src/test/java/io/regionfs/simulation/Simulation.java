@@ -127,15 +127,15 @@ final class Simulation {
         () -> cluster.nodes.stream().allMatch(NodeHost::isUp),
         () -> "a node has not started again" + scheduler.stacks());
     awaitPrograms();
+    cluster.await(
+        () -> cluster.consensus.read(Namespace::clusterVersion) == ClusterVersion.LATEST,
+        () -> "the cluster's version does not rise");
     cluster.eventually(programs::checkAtRest);
     programs.readAll();
     awaitPrograms();
     programs.check();
     countMemory();
     Consensus consensus = cluster.consensus;
-    cluster.await(
-        () -> consensus.read(Namespace::clusterVersion) == ClusterVersion.LATEST,
-        () -> "the cluster's version does not rise");
     cluster.await(consensus::isSettled, () -> "the replicas have not caught up");
     if (consensus.fingerprints().stream().distinct().count() > 1) {
       scheduler.story.fail("the replicas differ: " + consensus.fingerprints());
