@@ -317,7 +317,10 @@ final class Scheduler implements AutoCloseable {
     @Override
     public void interrupt() {
       super.interrupt();
-      wake();
+      // The semaphore repeats an interrupt only if the thread was parked, which no seed decides.
+      if (!equals(Thread.currentThread())) {
+        wake();
+      }
     }
   }
 }
