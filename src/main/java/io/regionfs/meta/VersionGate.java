@@ -50,7 +50,7 @@ public final class VersionGate {
   }
 
   /**
-   * @param name "Message.field" or "Enum.VALUE", as in regionfs.proto, or a name for {@link
+   * @param name "Message.field" or "Enum.VALUE", as in the .proto files, or a name for {@link
    *     #require}
    * @param feature what a user would call it
    */
