@@ -278,10 +278,7 @@ record NodeAdministration(
         on(ControlCommand.TREE, tree::list),
         on(
             ControlCommand.ABSENT_HOLDER,
-            request ->
-                tree.absentHolder(
-                    request,
-                    new UserPaths(ofCommands, Credentials.root()))),
+            request -> tree.absentHolder(request, new UserPaths(ofCommands, Credentials.root()))),
         on(ControlCommand.MISSING, tree::missing),
         on(ControlCommand.HOSTS, unused -> tree.hosts()),
         on(ControlCommand.HOST_FORGET, request -> tree.forget(request, deployment)),

@@ -1,6 +1,5 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.meta.ClusterVersion;
 import static io.regionfs.kubernetes.KubeCluster.MOUNT;
 import static io.regionfs.kubernetes.KubeCluster.pod;
 import static io.regionfs.testing.Polling.await;
@@ -9,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.Json;
 import io.regionfs.manual.ManualScript;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.model.Release;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.testing.Rounds;
@@ -569,8 +569,7 @@ class KubernetesIT {
   @Test
   @Order(16)
   void theLastChartIsUpgradedWithItsValuesUnderPrograms() throws Exception {
-    kube.sh(
-        "ln -s " + ShellWords.quote(System.getProperty("regionfs.kubernetes.last")) + " last");
+    kube.sh("ln -s " + ShellWords.quote(System.getProperty("regionfs.kubernetes.last")) + " last");
     kube.kube("load", kube.sh("realpath last/*.oci.tar").strip());
     kube.sh(
         "helm install regionfs last/*.tgz -n regionfs --wait --set node.memory=256Mi,monitoring.enabled=true --set-string storageClasses.regionfs.parameters.replicas=2");
@@ -587,9 +586,7 @@ class KubernetesIT {
     awaitRollout();
 
     programs.assertUnharmedBy("the upgrade from " + last);
-    assertThat(kube.regionfs("host list --json"))
-        .contains(Release.version())
-        .doesNotContain(last);
+    assertThat(kube.regionfs("host list --json")).contains(Release.version()).doesNotContain(last);
     assertThat(kube.sh(SECRET)).isEqualTo(secret);
     for (int node : kube.nodes()) {
       assertThat(kube.inPod("on-" + node, "cd /v/d; md5sum *").out()).isEqualTo(sums);
