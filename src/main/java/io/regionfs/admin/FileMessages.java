@@ -170,10 +170,15 @@ public final class FileMessages {
    * @param paths one for each inode, as {@link ControlClient#pathInMount}; only a container that
    *     sees a part of the mount needs them
    */
-  public record FindMissing(long home, List<Long> inodes, @Nullable List<String> paths)
+  public record FindMissing(long home, List<Long> inodes, List<String> paths)
       implements Json.Sparse {
     public FindMissing(long home, List<Long> inodes) {
-      this(home, inodes, null);
+      this(home, inodes, List.of());
+    }
+
+    @Override
+    public boolean omits(String field, boolean isNull) {
+      return field.equals("paths") && paths.isEmpty();
     }
   }
 

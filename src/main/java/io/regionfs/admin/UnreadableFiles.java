@@ -111,7 +111,9 @@ public final class UnreadableFiles {
     return new FileMessages.FindMissing(
         host,
         files.stream().map(file -> file.entry().inode()).toList(),
-        inMount == null ? null : files.stream().map(TreeWalk.Found::path).map(inMount).toList());
+        inMount == null
+            ? List.of()
+            : files.stream().map(TreeWalk.Found::path).map(inMount).toList());
   }
 
   private Bytes bytes(FileMessages.Entry file, NodeId node, Map<Long, Set<Long>> lostAt) {

@@ -13,7 +13,6 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.NativeText;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -126,7 +125,7 @@ record MountCommands(List<Handler<?, ?>> owner, Path socket, UserView users, Cac
 
   /** A file that has been removed or replaced since the sender's walk is left out. */
   private static FileMessages.FindMissing checked(FileMessages.FindMissing files, UserPaths paths) {
-    List<String> named = Objects.requireNonNullElse(files.paths(), List.of());
+    List<String> named = files.paths();
     if (named.size() != files.inodes().size() || !named.stream().allMatch(paths.view()::sees)) {
       throw paths.view().refusal("does not see these files");
     }

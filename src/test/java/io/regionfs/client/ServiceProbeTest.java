@@ -3,8 +3,10 @@ package io.regionfs.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.ServiceReport;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.rpc.local.LocalTransport;
 import java.io.IOException;
@@ -19,6 +21,10 @@ class ServiceProbeTest {
   private static final InetSocketAddress ADDRESS =
       new InetSocketAddress(InetAddress.getLoopbackAddress(), 7470);
   private static final Duration SILENCE = Duration.ofMillis(1);
+  private static final Reply LEADS =
+      Reply.newBuilder()
+          .setService(ServiceReport.newBuilder().setClusterVersion(ClusterVersion.LATEST))
+          .build();
 
   @Test
   void aSilentAddressIsGivenUpSoon() {
@@ -40,8 +46,7 @@ class ServiceProbeTest {
             transport.serve(
                 ADDRESS,
                 (request, responder) ->
-                    responder.reply(
-                        questions.incrementAndGet() < 3 ? electing : Reply.getDefaultInstance()))) {
+                    responder.reply(questions.incrementAndGet() < 3 ? electing : LEADS))) {
       ServiceProbe.awaitService(transport, List.of(service.address()), SILENCE);
       assertThat(questions).hasValue(3);
     }
@@ -59,7 +64,7 @@ class ServiceProbeTest {
                 new InetSocketAddress(ADDRESS.getAddress(), 7472),
                 (request, responder) -> {
                   questions.incrementAndGet();
-                  responder.reply(Reply.getDefaultInstance());
+                  responder.reply(LEADS);
                 })) {
       follows.getLeadershipBuilder().setLeader(Addresses.text(leader.address()));
       ServiceProbe.awaitService(transport, List.of(follower.address()), SILENCE);

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class StatusTextTest {
   private static final String STATUS =
       """
-      {"node": {"name": "a", "mountPoint": "/mnt/a", "memoryDirectory": "/dev/shm/a", "stateDirectory": "/s",
+      {"node": {"secret": true, "name": "a", "mountPoint": "/mnt/a", "memoryDirectory": "/dev/shm/a", "stateDirectory": "/s",
                 "rpcAddress": "10.0.0.1:7470", "dataAddress": "10.0.0.1:7471", "transport": "threads", "filesAtHome": "x"},
        "fabric": {"description": "soft", "hugePages": "never"}, "regions": {}, "homeCalls": {},
        "capacity": {"clusterBytes": 2048, "clusterUsedBytes": 1024},
