@@ -19,6 +19,11 @@ public final class LostStores {
       "stores into its mapping were lost, as when the memory or a quota is full: make room, and"
           + " write it anew or remove it; 'sync FILE' accepts it as it is";
 
+  /** Follows the name of a file that is written, if {@link #writeBackAll} has returned false. */
+  public static final String DURING_UPGRADE =
+      "it is open for writing, and may lack stores into its mappings: close it, or finish the"
+          + " upgrade that 'regionfs status' shows";
+
   private static final String MARK = "user.regionfs.lost_stores";
   private static final String WRITE_BACK = "user.regionfs.write_back";
   private static final int MOST_NAMED = 10;

@@ -36,10 +36,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class TreeSaver implements AutoCloseable {
   private static final String SOCKET = "it is a socket, which only its program can make again";
-  private static final String MAY_LACK_STORES =
-      "it is open for writing, and may lack stores into its mappings: close it, or finish the"
-          + " upgrade that 'regionfs status' shows";
-
   private static final Logger LOG = LoggerFactory.getLogger(TreeSaver.class);
   private static final int READERS = 16;
 
@@ -258,7 +254,7 @@ public final class TreeSaver implements AutoCloseable {
       return change;
     }
     if (read.version.isEmpty() && !areStoresWrittenBack) {
-      return MAY_LACK_STORES;
+      return LostStores.DURING_UPGRADE;
     }
     try {
       boolean isSame =

@@ -13,6 +13,7 @@ import io.regionfs.archive.snapshot.Workers;
 import io.regionfs.model.DatabaseJournals;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -38,6 +39,8 @@ final class MissingFiles {
 
   /** The files that have lost stores into their mappings. */
   private List<String> incomplete = List.of();
+
+  private List<String> mayLackStores = List.of();
 
   /** Some of the busy files. */
   private final Set<String> torn = new TreeSet<>();
@@ -94,6 +97,24 @@ final class MissingFiles {
     if (!incomplete.isEmpty()) {
       throw new IOException(LostStores.text(incomplete));
     }
+  }
+
+  /** Unless all hosts have written back, each file that is open for writing may lack stores. */
+  void findDoubtful(int root, List<FileStatus> files, boolean areStoresWrittenBack) throws IOException {
+    List<FileStatus> all = new ArrayList<>(files);
+    for (String name : torn()) {
+      FileStatus.of(root, name).ifPresent(all::add);
+    }
+    mayLackStores =
+        all.stream()
+            .filter(file -> !areStoresWrittenBack && file.isWritten())
+            .map(FileStatus::name)
+            .sorted()
+            .toList();
+  }
+
+  List<String> mayLackStores() {
+    return mayLackStores;
   }
 
   boolean hasLost() {
@@ -198,6 +219,7 @@ final class MissingFiles {
 
   void warn(Manifest written, Progress progress) {
     Set<String> stored = Lists.setOf(written.entries(), Manifest.Entry::name);
+    mayLackStores.forEach(name -> progress.warning(name, LostStores.DURING_UPGRADE));
     for (String name : torn()) {
       progress.warning(
           name, "it changes whenever it is read, so it is stored torn, after the other files");

@@ -91,6 +91,8 @@ public final class Persister implements AutoCloseable {
    * @param isNew false if the target had it already
    * @param unread the files that changed too much to be read. The manifest has their last stored
    *     copies, or lacks them
+   * @param mayLackStores the files that were open for writing while some hosts could not be asked
+   *     to write their mappings back
    * @param pruningFailure the generation is safe all the same
    */
   public record Outcome(
@@ -99,6 +101,7 @@ public final class Persister implements AutoCloseable {
       Stability stability,
       List<Progress.Warning> warnings,
       List<String> unread,
+      List<String> mayLackStores,
       Optional<IOException> pruningFailure) {}
 
   /** What a look between passes suggests. */
@@ -347,7 +350,7 @@ public final class Persister implements AutoCloseable {
     if (expectsLosses || missing.hasLost()) {
       missing.probe(root, options.excluded, digests.keySet(), workers);
     }
-    LostStores.writeBackAll(root);
+    boolean areStoresWrittenBack = LostStores.writeBackAll(root);
     boolean unused = missing.findIncomplete(root, options.excluded);
     missing.requireIncompleteLeftBehind(root, trusted.orElse(Manifest.NONE));
     missing.forgetRemoved(root);
@@ -367,6 +370,7 @@ public final class Persister implements AutoCloseable {
       if (missing.findIncomplete(root, options.excluded)) {
         missing.requireNoneIncomplete(); // the snapshot has it
       }
+      missing.findDoubtful(root, snapshot.statuses(), areStoresWrittenBack);
       Manifest.Header header = header(base, source, root, snapshot);
       snapshot.addTorn(missing.torn());
       requireWhole(snapshot, trusted);
@@ -430,12 +434,13 @@ public final class Persister implements AutoCloseable {
   private Outcome prune(
       Manifest newest, boolean isNew, Stability stability, List<Progress.Warning> warnings) {
     List<String> unread = missing.missingThoughReadable();
+    List<String> doubtful = missing.mayLackStores();
     try {
       assessor.continueFrom(newest, new History(target));
       pruner.prune(newest, keep(Optional.of(newest)));
-      return new Outcome(newest, isNew, stability, warnings, unread, Optional.empty());
+      return new Outcome(newest, isNew, stability, warnings, unread, doubtful, Optional.empty());
     } catch (IOException e) {
-      return new Outcome(newest, isNew, stability, warnings, unread, Optional.of(e));
+      return new Outcome(newest, isNew, stability, warnings, unread, doubtful, Optional.of(e));
     }
   }
 

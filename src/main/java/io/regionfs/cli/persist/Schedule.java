@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Persisted;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
+import io.regionfs.archive.LostStores;
 import io.regionfs.archive.Progress;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.Counts;
@@ -89,6 +90,9 @@ public final class Schedule implements AutoCloseable {
   /** The paths of the busy files that the last pass had to do without. */
   private List<String> unread = List.of();
 
+  /** As {@link Persister.Outcome#mayLackStores}, of the last pass. */
+  private List<String> mayLackStores = List.of();
+
   /**
    * @param excludeOption the name that this option has in the command
    */
@@ -161,7 +165,7 @@ public final class Schedule implements AutoCloseable {
    * Returns when the present state is safe.
    *
    * @throws CommandException with the failure as its cause; without one if a generation was
-   *     written, but lacks a busy file
+   *     written, but lacks a busy file or may lack stores
    */
   public void once() throws InterruptedException {
     output.reports.accept(pass(USUAL_WARNING_PAUSE, "not finished yet", true));
@@ -169,6 +173,11 @@ public final class Schedule implements AutoCloseable {
       throw new CommandException(
           "%s was not persisted completely: %s lacks the present bytes of %s, which changed whenever it was read: end or pause the program that writes it, or leave it out with %s"
               .formatted(directory, target, some(unread), output.excludeOption));
+    }
+    if (!mayLackStores.isEmpty()) {
+      throw new CommandException(
+          "%s may not be persisted completely: %s: %s"
+              .formatted(directory, some(mayLackStores), LostStores.DURING_UPGRADE));
     }
   }
 
@@ -376,6 +385,7 @@ public final class Schedule implements AutoCloseable {
   private Report report(Persister.Outcome outcome, Progress sent, long start) {
     awaitsQuiet = !outcome.stability().isWhole();
     unread = outcome.unread().stream().map(NativeText::shown).toList();
+    mayLackStores = outcome.mayLackStores().stream().map(NativeText::shown).toList();
     Stream.concat(outcome.warnings().stream(), sent.warnings().stream())
         .map(Progress.Warning::text)
         .filter(warned::add)
