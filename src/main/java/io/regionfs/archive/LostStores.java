@@ -5,19 +5,36 @@ import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the files of a mount that lack stores into their mappings, of which no program was told.
  * Such a file can be read, so no copy would fail by itself. Other filesystems have none.
  */
 public final class LostStores {
-  /** Follows the name of such a file. */
-  public static final String REASON =
-      "stores into its mapping were lost, as when the memory or a quota is full: make room, and"
-          + " write it anew or remove it; 'sync FILE' accepts it as it is";
+  /** Why a file is marked. */
+  public enum Loss {
+    REFUSED(
+        "stores into its mapping were lost, as when the memory or a quota is full: make room, and"
+            + " write it anew or remove it; 'sync FILE' accepts it as it is"),
+    WITH_HOST(
+        "stores into its mapping may have been lost with a host that had mapped it: write it anew"
+            + " or remove it; 'sync FILE' accepts it as it is");
+
+    /** Follows the name of the file. */
+    public final String reason;
+
+    Loss(String reason) {
+      this.reason = reason;
+    }
+  }
 
   /** Follows the name of a file that is written, if {@link #writeBackAll} has returned false. */
   public static final String DURING_UPGRADE =
@@ -25,6 +42,7 @@ public final class LostStores {
           + " upgrade that 'regionfs status' shows";
 
   private static final String MARK = "user.regionfs.lost_stores";
+  private static final String HOST_LOST = "HOST_LOST";
   private static final String WRITE_BACK = "user.regionfs.write_back";
   private static final int MOST_NAMED = 10;
 
@@ -51,58 +69,83 @@ public final class LostStores {
     return FilesAt.xattr(directory, ".", MARK) != null;
   }
 
-  /** For an open regular file. */
-  public static boolean isMarked(int descriptor) throws SystemCallException {
-    return FilesAt.xattr(descriptor, MARK) != null;
+  /** For an open regular file. Null if it has no mark. */
+  public static @Nullable Loss of(int descriptor) throws SystemCallException {
+    return parse(FilesAt.xattr(descriptor, MARK));
   }
 
-  private static boolean isMarked(int root, String name) throws SystemCallException {
-    try (DeepPath at = DeepPath.of(root, name)) {
-      return FilesAt.xattr(at.directory(), at.path(), MARK) != null;
+  private static @Nullable Loss parse(byte @Nullable [] mark) {
+    if (mark == null) {
+      return null;
     }
+    boolean withHost = new String(mark, StandardCharsets.UTF_8).startsWith(HOST_LOST);
+    return withHost ? Loss.WITH_HOST : Loss.REFUSED;
   }
 
   /**
    * The marked files below a directory, sorted. Those that cannot be read are not among them: the
    * rules for a lost host apply there.
    */
-  public static List<String> below(int root, Exclusions excluded) throws SystemCallException {
-    List<String> names = new ArrayList<>();
+  public static Map<String, Loss> below(int root, Exclusions excluded) throws SystemCallException {
+    Map<String, Loss> marked = new LinkedHashMap<>();
     if (mayExist(root)) {
       new NameFinder(root, excluded, new Progress())
           .findAll(
               name -> {
-                if (!name.isEmpty() && isMarkedAndReadable(root, name)) {
-                  names.add(name);
+                Loss loss = name.isEmpty() ? null : ofReadable(root, name);
+                if (loss != null) {
+                  marked.put(name, loss);
                 }
               });
     }
-    return names;
+    return marked;
   }
 
-  private static boolean isMarkedAndReadable(int root, String name) {
+  private static @Nullable Loss ofReadable(int root, String name) {
     try (DeepPath at = DeepPath.of(root, name)) {
-      if (!FilesAt.stat(at.directory(), at.path()).isFile() || !isMarked(root, name)) {
-        return false;
+      boolean isFile = FilesAt.stat(at.directory(), at.path()).isFile();
+      Loss loss = isFile ? parse(FilesAt.xattr(at.directory(), at.path(), MARK)) : null;
+      if (loss != null) {
+        try (SavedFile file = SavedFile.open(root, name)) {
+          var unused = file.read(0, 1);
+        }
       }
-      try (SavedFile file = SavedFile.open(root, name)) {
-        var unused = file.read(0, 1);
-        return true;
-      }
+      return loss;
     } catch (SystemCallException e) {
-      return false; // it is gone, or a copy fails at it too
+      return null; // it is gone, or a copy fails at it too
     }
   }
 
   /**
    * A line for the user.
    *
-   * @param names at least one, with their bytes as ISO 8859-1
+   * @param prefix comes before each name
+   * @param marked at least one; the names have their bytes as ISO 8859-1
    */
-  public static String text(List<String> names) {
+  public static String text(String prefix, Map<String, Loss> marked) {
+    Map<Loss, List<String>> byLoss = new EnumMap<>(Loss.class);
+    marked.forEach(
+        (name, loss) -> byLoss.computeIfAbsent(loss, any -> new ArrayList<>()).add(prefix + name));
+    return byLoss.entrySet().stream()
+        .map(group -> text(group.getValue(), group.getKey()))
+        .collect(Collectors.joining(". "));
+  }
+
+  private static String text(List<String> names, Loss loss) {
+    String certain = names.size() == 1 ? " is" : " are each";
+    String verb = loss == Loss.WITH_HOST ? " may be" : certain;
+    return some(names) + verb + " incomplete: " + loss.reason;
+  }
+
+  /** A line for the user about the files to which {@link #DURING_UPGRADE} applies. */
+  public static String duringUpgrade(List<String> names) {
+    return some(names) + ": " + DURING_UPGRADE;
+  }
+
+  private static String some(List<String> names) {
     String first =
         names.stream().limit(MOST_NAMED).map(NativeText::shown).collect(Collectors.joining(", "));
-    String more = names.size() > MOST_NAMED ? " and " + (names.size() - MOST_NAMED) + " more" : "";
-    return first + more + (names.size() == 1 ? " is" : " are each") + " incomplete: " + REASON;
+    return first
+        + (names.size() > MOST_NAMED ? " and " + (names.size() - MOST_NAMED) + " more" : "");
   }
 }

@@ -76,7 +76,7 @@ public final class TreeSaver implements AutoCloseable {
    * @param version before the file was opened: see {@link MountAttributes#version}
    */
   private record Start(
-      SavedFile file, ByteBuffer first, @Nullable String version, boolean lacksStores) {}
+      SavedFile file, ByteBuffer first, @Nullable String version, LostStores.@Nullable Loss loss) {}
 
   /**
    * Has all hosts write their mappings back, so that the archive gets all earlier stores.
@@ -166,9 +166,9 @@ public final class TreeSaver implements AutoCloseable {
     String version = name.isEmpty() ? null : versionOf(name);
     SavedFile file = SavedFile.open(root, name);
     try {
-      boolean lacksStores =
-          expectsLostStores && file.stat().isFile() && LostStores.isMarked(file.descriptor());
-      return new Start(file, ByteBuffer.wrap(first(file)), version, lacksStores);
+      LostStores.Loss loss =
+          expectsLostStores && file.stat().isFile() ? LostStores.of(file.descriptor()) : null;
+      return new Start(file, ByteBuffer.wrap(first(file)), version, loss);
     } catch (SystemCallException | RuntimeException e) {
       file.close();
       throw e;
@@ -210,8 +210,8 @@ public final class TreeSaver implements AutoCloseable {
       String earlier = linked.get(identity);
       if (file.stat().type() == FileStat.SOCKET) {
         progress.problem(name, SOCKET);
-      } else if (start.lacksStores) {
-        progress.problem(name, "it is missing: " + LostStores.REASON);
+      } else if (start.loss != null) {
+        progress.problem(name, "it is missing: " + start.loss.reason);
       } else if (earlier == null) {
         write(start, writer);
         if (file.stat().links() > 1 && !file.stat().isDirectory()) {

@@ -88,6 +88,12 @@ public interface OpenFile extends AutoCloseable {
     write(offset, source, position, length, false);
   }
 
+  /**
+   * A program has a writable mapping. When this returns, the loss of this host marks the file.
+   * Waits for the metadata service.
+   */
+  default void noteMapped() {}
+
   /** Whether {@link #fsync} reports a failure of {@link #writePages}, also after a restart. */
   default boolean remembersLostStores() {
     return false;

@@ -258,6 +258,11 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
+  public void noteMapped() {
+    hold.inode().noteMapped();
+  }
+
+  @Override
   public boolean remembersLostStores() {
     return !hold.lostStores().isPending(hold.inode().id());
   }
@@ -391,7 +396,7 @@ final class RegionFile implements OpenFile {
     FsException last = hold.inode().pages().lastFailure();
     FsException untold = flags.write() && !Objects.equals(last, syncedFailure) ? last : null;
     if (untold == null && !(flags.write() && wasSynced)) {
-      untold = hold.lostStores().find(hold.inode().id());
+      untold = hold.lostStores().find(hold.inode().id(), flags.write());
     }
     syncedFailure = last;
     wasSynced = true;

@@ -94,9 +94,12 @@ public interface Metadata extends AutoCloseable {
 
   /**
    * The attribute of a file that lacks stores into its mappings, of which no program was told. Its
-   * value is the name of the error.
+   * value is the name of the error, or begins with {@link #HOST_LOST}.
    */
   String LOST_STORES = "regionfs.lost_stores";
+
+  /** Says that the file may lack stores, because a host was lost that had mapped it. */
+  String HOST_LOST = "HOST_LOST";
 
   /** ENOENT, ENOTDIR. */
   Attributes lookup(InodeId parent, Name name);
@@ -226,6 +229,12 @@ public interface Metadata extends AutoCloseable {
    *     not exist yet.
    */
   Attributes open(InodeId inode, boolean write);
+
+  /**
+   * As {@link #open} for writing, for a file of which a program has a writable mapping. If this
+   * node is lost before its write session ends, the file gets {@link #LOST_STORES}.
+   */
+  Attributes openMapped(InodeId inode);
 
   /**
    * Opens a file for reading without a commit, under a lease that this node has or asks for. The

@@ -75,7 +75,7 @@ public record Troubles(Deployment deployment) {
     String some = paths.size() < files.getCount() ? ", such as " : ": ";
     return Trouble.of(
         "",
-        "stores into mappings were lost, and are missing in "
+        "stores into mappings were refused, or may have been lost with a host, in "
             + Counts.files(files.getCount())
             + (paths.isEmpty() ? "" : some + String.join(", ", paths)),
         Remedy.of(

@@ -6,6 +6,7 @@ import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
 import io.regionfs.archive.FileNames;
 import io.regionfs.archive.LostStores;
+import io.regionfs.archive.LostStores.Loss;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.archive.snapshot.LostFileException;
@@ -20,6 +21,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -38,9 +40,10 @@ final class MissingFiles {
   private final Map<String, FileChangedException> busy = new HashMap<>();
 
   /** The files that have lost stores into their mappings. */
-  private List<String> incomplete = List.of();
+  private Map<String, Loss> incomplete = Map.of();
 
-  private List<String> mayLackStores = List.of();
+  /** The files that were open for writing while not all hosts could write back. */
+  private List<String> doubtful = List.of();
 
   /** Some of the busy files. */
   private final Set<String> torn = new TreeSet<>();
@@ -72,19 +75,20 @@ final class MissingFiles {
         });
   }
 
-  /** Finds the files that have lost stores. Returns whether one is new. */
-  boolean findIncomplete(int root, Exclusions excluded) throws IOException {
-    Set<String> earlier = Set.copyOf(incomplete);
+  /** Finds the files that have lost stores. Returns those that are new. */
+  List<String> findIncomplete(int root, Exclusions excluded) throws IOException {
+    Set<String> earlier = incomplete.keySet();
     incomplete = LostStores.below(root, excluded);
-    return !earlier.containsAll(incomplete);
+    return Lists.only(incomplete.keySet(), name -> !earlier.contains(name));
   }
 
   /**
    * Throws unless the job has left these files behind, as with an earlier checkpoint. One that it
-   * writes or has overwritten belongs to its present state, where no older copy can stand in.
+   * writes or has overwritten belongs to its present state, where no older copy can stand in. One
+   * can for a mapping of a lost host, as for its files.
    */
   void requireIncompleteLeftBehind(int root, Manifest last) throws IOException {
-    for (String name : incomplete) {
+    for (String name : marked(Loss.REFUSED)) {
       if (last.entries().stream().anyMatch(entry -> entry.name().equals(name))
           || FileStatus.of(root, name).filter(FileStatus::isWritten).isPresent()) {
         throw failure(name);
@@ -93,19 +97,24 @@ final class MissingFiles {
   }
 
   /** Unlike the loss of a host, this is a failure of the job, which a requeue would repeat. */
-  void requireNoneIncomplete() throws IOException {
-    if (!incomplete.isEmpty()) {
-      throw new IOException(LostStores.text(incomplete));
+  void requireNoneRefused() throws IOException {
+    if (!marked(Loss.REFUSED).isEmpty()) {
+      throw new IOException(LostStores.text("", incomplete));
     }
   }
 
+  private List<String> marked(Loss loss) {
+    return Lists.only(incomplete.keySet(), name -> incomplete.get(name) == loss);
+  }
+
   /** Unless all hosts have written back, each file that is open for writing may lack stores. */
-  void findDoubtful(int root, List<FileStatus> files, boolean areStoresWrittenBack) throws IOException {
+  void findDoubtful(int root, List<FileStatus> files, boolean areStoresWrittenBack)
+      throws IOException {
     List<FileStatus> all = new ArrayList<>(files);
     for (String name : torn()) {
       FileStatus.of(root, name).ifPresent(all::add);
     }
-    mayLackStores =
+    doubtful =
         all.stream()
             .filter(file -> !areStoresWrittenBack && file.isWritten())
             .map(FileStatus::name)
@@ -113,8 +122,12 @@ final class MissingFiles {
             .toList();
   }
 
-  List<String> mayLackStores() {
-    return mayLackStores;
+  /** A line about the files that may lack stores, though nothing was refused; empty if none. */
+  Optional<String> doubt() {
+    if (!incomplete.isEmpty()) {
+      return Optional.of(LostStores.text("", incomplete));
+    }
+    return doubtful.isEmpty() ? Optional.empty() : Optional.of(LostStores.duringUpgrade(doubtful));
   }
 
   boolean hasLost() {
@@ -167,13 +180,13 @@ final class MissingFiles {
   Map<String, Instant> since() {
     Map<String, Instant> all = new TreeMap<>(lost);
     busy.keySet().forEach(name -> all.put(name, Instant.MAX));
-    incomplete.forEach(name -> all.put(name, Instant.MAX));
+    incomplete.keySet().forEach(name -> all.put(name, Instant.MAX));
     return all;
   }
 
   /** The files to be read after the snapshot. */
   List<String> torn() {
-    return Lists.only(torn, name -> !isLost(name) && !incomplete.contains(name));
+    return Lists.only(torn, name -> !isLost(name) && !incomplete.containsKey(name));
   }
 
   private boolean isLost(String name) {
@@ -211,26 +224,31 @@ final class MissingFiles {
   }
 
   IOException failure(String name) {
-    if (incomplete.contains(name)) {
-      return new IOException(LostStores.text(incomplete));
+    if (incomplete.containsKey(name)) {
+      return new IOException(LostStores.text("", incomplete));
     }
     return Objects.requireNonNullElse(busy.get(name), new LostFileException(name));
   }
 
   void warn(Manifest written, Progress progress) {
     Set<String> stored = Lists.setOf(written.entries(), Manifest.Entry::name);
-    mayLackStores.forEach(name -> progress.warning(name, LostStores.DURING_UPGRADE));
+    doubtful.forEach(name -> progress.warning(name, LostStores.DURING_UPGRADE));
     for (String name : torn()) {
       progress.warning(
           name, "it changes whenever it is read, so it is stored torn, after the other files");
     }
     for (String name : missing()) {
-      String why =
-          busy.containsKey(name) && !isLost(name)
-              ? "it changes whenever it is read"
-              : "it cannot be read, as after the loss of its host";
       String result = stored.contains(name) ? "its last stored copy is kept" : "it is left out";
-      progress.warning(name, why + ", so " + result);
+      progress.warning(name, whyMissing(name) + ", so " + result);
     }
+  }
+
+  private String whyMissing(String name) {
+    if (incomplete.containsKey(name)) {
+      return "it may lack stores of a lost host that had mapped it";
+    }
+    return busy.containsKey(name) && !isLost(name)
+        ? "it changes whenever it is read"
+        : "it cannot be read, as after the loss of its host";
   }
 }

@@ -91,8 +91,7 @@ public final class Persister implements AutoCloseable {
    * @param isNew false if the target had it already
    * @param unread the files that changed too much to be read. The manifest has their last stored
    *     copies, or lacks them
-   * @param mayLackStores the files that were open for writing while some hosts could not be asked
-   *     to write their mappings back
+   * @param doubt names the files that may lack stores into their mappings
    * @param pruningFailure the generation is safe all the same
    */
   public record Outcome(
@@ -101,7 +100,7 @@ public final class Persister implements AutoCloseable {
       Stability stability,
       List<Progress.Warning> warnings,
       List<String> unread,
-      List<String> mayLackStores,
+      Optional<String> doubt,
       Optional<IOException> pruningFailure) {}
 
   /** What a look between passes suggests. */
@@ -176,7 +175,7 @@ public final class Persister implements AutoCloseable {
       try (Lineage lineage = new Lineage(directory)) {
         requireMayContinue(base, lineage);
         Outcome outcome = pass(base, lineage, sent);
-        missing.requireNoneIncomplete();
+        missing.requireNoneRefused();
         missing.warn(outcome.manifest, sent);
         expectsLosses = missing.hasLost();
         return outcome;
@@ -351,7 +350,7 @@ public final class Persister implements AutoCloseable {
       missing.probe(root, options.excluded, digests.keySet(), workers);
     }
     boolean areStoresWrittenBack = LostStores.writeBackAll(root);
-    boolean unused = missing.findIncomplete(root, options.excluded);
+    List<String> unused = missing.findIncomplete(root, options.excluded);
     missing.requireIncompleteLeftBehind(root, trusted.orElse(Manifest.NONE));
     missing.forgetRemoved(root);
     Set<String> absent = missing.names();
@@ -367,8 +366,10 @@ public final class Persister implements AutoCloseable {
         // A checkpoint may count rows that another host has stored since the first write-back.
         LostStores.writeBackAll(root);
       }
-      if (missing.findIncomplete(root, options.excluded)) {
-        missing.requireNoneIncomplete(); // the snapshot has it
+      List<String> markedSince = missing.findIncomplete(root, options.excluded);
+      if (!markedSince.isEmpty()) { // the snapshot has them
+        missing.requireNoneRefused();
+        throw new LostFileException(markedSince.get(0));
       }
       missing.findDoubtful(root, snapshot.statuses(), areStoresWrittenBack);
       Manifest.Header header = header(base, source, root, snapshot);
@@ -434,13 +435,13 @@ public final class Persister implements AutoCloseable {
   private Outcome prune(
       Manifest newest, boolean isNew, Stability stability, List<Progress.Warning> warnings) {
     List<String> unread = missing.missingThoughReadable();
-    List<String> doubtful = missing.mayLackStores();
+    Optional<String> doubt = missing.doubt();
     try {
       assessor.continueFrom(newest, new History(target));
       pruner.prune(newest, keep(Optional.of(newest)));
-      return new Outcome(newest, isNew, stability, warnings, unread, doubtful, Optional.empty());
+      return new Outcome(newest, isNew, stability, warnings, unread, doubt, Optional.empty());
     } catch (IOException e) {
-      return new Outcome(newest, isNew, stability, warnings, unread, doubtful, Optional.of(e));
+      return new Outcome(newest, isNew, stability, warnings, unread, doubt, Optional.of(e));
     }
   }
 

@@ -4,7 +4,6 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Persisted;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
-import io.regionfs.archive.LostStores;
 import io.regionfs.archive.Progress;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.Counts;
@@ -29,6 +28,7 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -90,8 +90,8 @@ public final class Schedule implements AutoCloseable {
   /** The paths of the busy files that the last pass had to do without. */
   private List<String> unread = List.of();
 
-  /** As {@link Persister.Outcome#mayLackStores}, of the last pass. */
-  private List<String> mayLackStores = List.of();
+  /** As {@link Persister.Outcome#doubt}, of the last pass. */
+  private Optional<String> doubt = Optional.empty();
 
   /**
    * @param excludeOption the name that this option has in the command
@@ -165,7 +165,7 @@ public final class Schedule implements AutoCloseable {
    * Returns when the present state is safe.
    *
    * @throws CommandException with the failure as its cause; without one if a generation was
-   *     written, but lacks a busy file or may lack stores
+   *     written, but lacks a busy file
    */
   public void once() throws InterruptedException {
     output.reports.accept(pass(USUAL_WARNING_PAUSE, "not finished yet", true));
@@ -174,10 +174,10 @@ public final class Schedule implements AutoCloseable {
           "%s was not persisted completely: %s lacks the present bytes of %s, which changed whenever it was read: end or pause the program that writes it, or leave it out with %s"
               .formatted(directory, target, some(unread), output.excludeOption));
     }
-    if (!mayLackStores.isEmpty()) {
+    if (doubt.isPresent()) {
       throw new CommandException(
-          "%s may not be persisted completely: %s: %s"
-              .formatted(directory, some(mayLackStores), LostStores.DURING_UPGRADE));
+          "%s was not persisted completely: %s".formatted(directory, doubt.get()),
+          new DoubtfulStores());
     }
   }
 
@@ -301,6 +301,15 @@ public final class Schedule implements AutoCloseable {
     return failure.getCause() instanceof RefusedException refusal && refusal.isEmpty();
   }
 
+  /** Whether the generation was written, and only stores into mappings may be missing. */
+  public static boolean mayLackOnlyStores(CommandException failure) {
+    return failure.getCause() instanceof DoubtfulStores;
+  }
+
+  private static final class DoubtfulStores extends Exception {
+    private static final long serialVersionUID = 1;
+  }
+
   /** Has {@link #repeat} begin the next pass without waiting. */
   public void hurry() {
     wakeUps.release();
@@ -385,7 +394,7 @@ public final class Schedule implements AutoCloseable {
   private Report report(Persister.Outcome outcome, Progress sent, long start) {
     awaitsQuiet = !outcome.stability().isWhole();
     unread = outcome.unread().stream().map(NativeText::shown).toList();
-    mayLackStores = outcome.mayLackStores().stream().map(NativeText::shown).toList();
+    doubt = outcome.doubt();
     Stream.concat(outcome.warnings().stream(), sent.warnings().stream())
         .map(Progress.Warning::text)
         .filter(warned::add)

@@ -60,7 +60,7 @@ record LastSave(
     try {
       if (persisted.finish()) {
         unsaved.warning(Optional.empty()).ifPresent(this::say);
-        return stageOut().isEmpty();
+        return stageOut().isEmpty() && !persisted.mayLackStores();
       }
       say("the job is ending, and the newest changes are not persisted");
     } catch (InterruptedException e) {
@@ -124,7 +124,7 @@ record LastSave(
       List<String> reached = new ArrayList<>(mounted);
       reached.addAll(agents.open(kept.failures().keySet()).replies().keySet());
       StageOut.checkMountPoints(agents, plan, reached);
-      return hasAllStores;
+      return hasAllStores && !persisted.mayLackStores();
     } catch (CommandException | IOException e) {
       say("" + e.getMessage());
     } catch (InterruptedException e) {

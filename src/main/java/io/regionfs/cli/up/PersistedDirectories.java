@@ -60,6 +60,7 @@ final class PersistedDirectories implements AutoCloseable {
   private final List<Directory> directories = new CopyOnWriteArrayList<>();
   private final List<Thread> threads = new ArrayList<>();
   private final Set<Directory> unsaved = ConcurrentHashMap.newKeySet();
+  private volatile boolean mayLackStores;
 
   private @Nullable HostCopiers copiers;
 
@@ -256,12 +257,20 @@ final class PersistedDirectories implements AutoCloseable {
       unsaved.remove(directory);
     } catch (CommandException e) {
       say(String.valueOf(e.getMessage()));
-      if (Schedule.isEmptyDirectory(e)) {
+      if (Schedule.mayLackOnlyStores(e)) { // no further pass would help, but a requeue does
+        mayLackStores = true;
+        unsaved.remove(directory);
+      } else if (Schedule.isEmptyDirectory(e)) {
         unsaved.remove(directory);
       }
     } catch (InterruptedException e) {
       return; // 'run' is ending, and has said why
     }
+  }
+
+  /** Whether a last pass has done without a file that a lost host had mapped. */
+  boolean mayLackStores() {
+    return mayLackStores;
   }
 
   /** Persists now, as a batch system has warned. */

@@ -78,7 +78,8 @@ public final class LostStoreMarks {
 
   private void commit(InodeId file, Errno cause) {
     try {
-      if (committed(file) == null) {
+      String earlier = committed(file);
+      if (earlier == null || earlier.startsWith(Metadata.HOST_LOST)) {
         metadata.setXattr(file, NAME, cause.name().getBytes(StandardCharsets.UTF_8), 0);
         LOG.warn("Inode {} has lost stores into its mapping: {}", file, cause);
       }
@@ -88,22 +89,28 @@ public final class LostStoreMarks {
     }
   }
 
-  /** The error for fsync(2); null if the file has no mark. */
-  public @Nullable FsException find(InodeId file) {
+  /**
+   * The error for fsync(2); null if the file has no mark.
+   *
+   * @param forWriter a writer asks about its own stores, so it is not told of a lost host's
+   */
+  public @Nullable FsException find(InodeId file, boolean forWriter) {
     Errno waiting = pending.get(file);
-    Errno cause = waiting != null ? waiting : committed(file);
-    return cause == null
-        ? null
-        : new FsException(cause, "stores into a mapping of inode " + file + " were lost");
+    String mark = waiting != null ? waiting.name() : committed(file);
+    if (mark == null || (forWriter && mark.startsWith(Metadata.HOST_LOST))) {
+      return null;
+    }
+    Errno cause =
+        Arrays.stream(Errno.values())
+            .filter(errno -> errno.name().equals(mark))
+            .findAny()
+            .orElse(Errno.EIO);
+    return new FsException(cause, "stores into a mapping of inode " + file + " were lost");
   }
 
-  private @Nullable Errno committed(InodeId file) {
+  private @Nullable String committed(InodeId file) {
     try {
-      String value = new String(metadata.xattr(file, NAME), StandardCharsets.UTF_8);
-      return Arrays.stream(Errno.values())
-          .filter(errno -> errno.name().equals(value))
-          .findAny()
-          .orElse(Errno.EIO);
+      return new String(metadata.xattr(file, NAME), StandardCharsets.UTF_8);
     } catch (FsException e) {
       requireAbsence(e);
       return null;

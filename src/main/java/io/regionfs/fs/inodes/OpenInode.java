@@ -613,6 +613,19 @@ public final class OpenInode {
     }
   }
 
+  /** A program has a writable mapping. Waits for the service; see {@link Metadata#openMapped}. */
+  public void noteMapped() {
+    lockInterruptibly();
+    try {
+      if (storers > 0) {
+        region.requireUsable();
+        atService.noteMapped();
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
   void removeStorer() {
     lock.lock();
     try {

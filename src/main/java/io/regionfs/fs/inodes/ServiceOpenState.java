@@ -55,6 +55,9 @@ final class ServiceOpenState {
   /** Whether the file is open under a lease. */
   private boolean leased;
 
+  /** Whether a program has a writable mapping in this write session. */
+  private boolean mapped;
+
   /**
    * @param ending called with the inode before each call that ends an open or a write session
    */
@@ -130,6 +133,14 @@ final class ServiceOpenState {
     return before;
   }
 
+  /** Tells the service of a writable mapping, once in a write session. */
+  void noteMapped() {
+    if (!mapped) {
+      Attributes unused = metadata.openMapped(id);
+      mapped = true;
+    }
+  }
+
   /** As {@link #begin}, for an inode that this node has just made. The same call has opened it. */
   void beginCreated(Attributes created, boolean write) {
     joined(write);
@@ -149,7 +160,9 @@ final class ServiceOpenState {
    * longer exists, it is lost from now on ({@link OpenRegion#isLost}).
    */
   void resume(boolean write) {
+    boolean wasMapped = mapped;
     lapse();
+    mapped = wasMapped && write;
     try {
       register(write);
     } catch (FsException e) {
@@ -207,6 +220,7 @@ final class ServiceOpenState {
 
   /** The service may have forgotten the open and the write session. */
   void lapse() {
+    mapped = false;
     open = mayBeOpen() ? Standing.UNKNOWN : open;
     session = mayBeInSession() ? Standing.UNKNOWN : session;
   }
@@ -218,7 +232,7 @@ final class ServiceOpenState {
     open = Standing.UNKNOWN;
     session = write ? Standing.UNKNOWN : session;
     try {
-      Attributes before = metadata.open(id, write);
+      Attributes before = write && mapped ? metadata.openMapped(id) : metadata.open(id, write);
       joined(write);
       return before;
     } catch (FsException e) {
@@ -264,6 +278,7 @@ final class ServiceOpenState {
    */
   private boolean closeWrite(@Nullable RegionStat stat) {
     session = Standing.UNKNOWN;
+    mapped = false;
     ending.accept(id);
     boolean committed = true;
     try {

@@ -47,6 +47,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Handles requests about open files. {@link #close} closes those that are still open. */
@@ -75,6 +76,7 @@ final class FileHandlers implements AutoCloseable {
   private final MountRecords records;
   private final DropQueue drops;
   private final DirectSplices splices;
+  private final WritableMappings mappings = new WritableMappings();
   private final OriginReads originReads;
   private final ClosingFiles closing = new ClosingFiles(ClosingFiles.GRACE);
   private final HandleTable<Opened> files = new HandleTable<>();
@@ -139,6 +141,7 @@ final class FileHandlers implements AutoCloseable {
   /** Programs can use the mount from now on. */
   void mountedAt(Path mountPoint) {
     splices.mountedAt(mountPoint);
+    mappings.mountedAs(caches.descriptors().known(mountPoint.toString()).device());
   }
 
   void open(Request in, Reply out) {
@@ -197,6 +200,7 @@ final class FileHandlers implements AutoCloseable {
     int id = opened.backing == null ? opened.inheritedId : passThrough.acquire(opened.backing);
     followSize(opened, id);
     long handle = files.add(opened);
+    watchMappings(handle, opened, in.thread());
     boolean cached = opened.cache != null && opened.cache.isCached();
     failedWrites.opened(handle, opened.flags, id != PassThrough.NONE, cached);
     records
@@ -215,6 +219,12 @@ final class FileHandlers implements AutoCloseable {
       release(handle); // the kernel knows no handle, so it will not release it
     }
     return sent;
+  }
+
+  private void watchMappings(long handle, Opened opened, int thread) {
+    if (opened.cache != null && (opened.flags & LibC.O_ACCMODE) == LibC.O_RDWR) {
+      mappings.opened(handle, opened.inode, opened.file, thread);
+    }
   }
 
   /** Closing any descriptor of a file ends the fcntl(2) locks that its process has there. */
@@ -296,6 +306,10 @@ final class FileHandlers implements AutoCloseable {
                   cache));
         });
     handles.values().forEach(opened -> followSize(opened, opened.inheritedId));
+    for (HandleRecords.File known : reopened.keySet()) {
+      watchMappings(
+          known.handle(), Objects.requireNonNull(handles.get(known.handle())), known.thread());
+    }
     files.restore(handles, records.handles().lastHandleCount());
   }
 
@@ -307,6 +321,7 @@ final class FileHandlers implements AutoCloseable {
   Runnable withdraw(long handle) {
     Opened opened = files.remove(handle);
     failedWrites.released(handle);
+    mappings.released(handle);
     records.handles().closedFile(handle);
     return () -> close(opened);
   }
@@ -402,6 +417,7 @@ final class FileHandlers implements AutoCloseable {
 
   private void readPages(Request in, Opened opened, long offset, int length, Reply out) {
     OpenFile file = opened.file;
+    mappings.beforePages(in.int64(Handle.HANDLE), in.thread());
     if (opened.cache != null && opened.cache.isCurrent()) {
       opened.cache.onMiss(length);
       opened.cache.readPages(new PageRequest(offset, length, in.thread(), in.number()), out);
@@ -662,6 +678,7 @@ final class FileHandlers implements AutoCloseable {
   @Override
   public void close() {
     splices.close();
+    mappings.close();
     files.removeAll().forEach(this::close);
   }
 }

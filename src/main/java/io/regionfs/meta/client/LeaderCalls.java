@@ -162,6 +162,11 @@ final class LeaderCalls implements AutoCloseable {
     sender = process;
   }
 
+  /** Tells this process from others of its node; 0 before it has joined. */
+  long incarnation() {
+    return sender.getIncarnation();
+  }
+
   /**
    * For a node that is shutting down: calls that the service has not answered after this time fail
    * with ETIMEDOUT.

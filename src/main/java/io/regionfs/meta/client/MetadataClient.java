@@ -291,9 +291,21 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public Attributes open(InodeId inode, boolean write) {
+    return open(inode, write, 0);
+  }
+
+  @Override
+  public Attributes openMapped(InodeId inode) {
+    Attributes before = open(inode, true, calls.incarnation());
+    sync(); // a delegated directory's journal would be lost with this node
+    return before;
+  }
+
+  private Attributes open(InodeId inode, boolean write, long mapper) {
     calls.awaitCloses(inode);
     Reply reply =
-        commands.sendAsMember(node -> Operations.open(inode, node, write), write ? inode : null);
+        commands.sendAsMember(
+            node -> Operations.open(inode, node, write, mapper), write ? inode : null);
     if (write) {
       evictions.learn(reply, inode);
     }

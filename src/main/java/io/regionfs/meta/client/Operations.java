@@ -64,10 +64,10 @@ final class Operations {
     return Operation.newBuilder().setSetAttributes(Messages.setAttributes(inode, change));
   }
 
-  static Operation.Builder open(InodeId inode, NodeId node, boolean write) {
+  static Operation.Builder open(InodeId inode, NodeId node, boolean write, long mapper) {
     Open.Builder open =
         Open.newBuilder().setInode(inode.value()).setWrite(write).setNode(node.value());
-    return Operation.newBuilder().setOpen(open);
+    return Operation.newBuilder().setOpen(open.setMapper(mapper));
   }
 
   /**

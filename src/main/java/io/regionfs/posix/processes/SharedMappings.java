@@ -13,7 +13,10 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * Looks through the shared mappings of another process.
@@ -56,10 +59,38 @@ public final class SharedMappings {
     return Inspections.BRIEF.of(thread, () -> countLinesWith(thread, file), OptionalLong.of(0));
   }
 
+  /**
+   * The inodes of a device of which the process has a writable shared mapping. Empty if it hides
+   * them or the look is late. Reads the whole list, as {@link #count} does.
+   */
+  public static Optional<Set<Long>> writable(int thread, int major, int minor) {
+    String device = String.format(Locale.ROOT, "%02x:%02x", major, minor);
+    return Inspections.BRIEF.of(thread, () -> readWritable(thread, device), Optional.empty());
+  }
+
+  private static Optional<Set<Long>> readWritable(int thread, String device) {
+    try (BufferedReader maps = open(thread)) {
+      return Optional.of(
+          maps.lines()
+              .filter(line -> line.contains(device))
+              .map(line -> line.split(" ", 6)) // range, permissions, offset, device, inode, path
+              .filter(row -> row[3].equals(device) && row[1].contains("w") && row[1].endsWith("s"))
+              .map(row -> Long.parseUnsignedLong(row[4]))
+              .collect(Collectors.toSet()));
+    } catch (AccessDeniedException e) {
+      return Optional.empty();
+    } catch (IOException | UncheckedIOException e) {
+      return Optional.of(Set.of()); // the thread has ended
+    }
+  }
+
+  private static BufferedReader open(int thread) throws IOException {
+    return Files.newBufferedReader(
+        Path.of("/proc/" + thread + "/maps"), StandardCharsets.ISO_8859_1);
+  }
+
   private static OptionalLong countLinesWith(int thread, String text) {
-    try (BufferedReader maps =
-        Files.newBufferedReader(
-            Path.of("/proc/" + thread + "/maps"), StandardCharsets.ISO_8859_1)) {
+    try (BufferedReader maps = open(thread)) {
       return OptionalLong.of(maps.lines().filter(line -> line.contains(text)).count());
     } catch (AccessDeniedException e) {
       return OptionalLong.empty();

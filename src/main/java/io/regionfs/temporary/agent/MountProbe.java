@@ -93,10 +93,8 @@ record MountProbe(Path mountPoint) {
     int root = FilesAt.openDirectory(top);
     try {
       LostStores.writeBackAll(root);
-      List<String> names = LostStores.below(root, Exclusions.NONE);
-      return names.isEmpty()
-          ? ""
-          : LostStores.text(names.stream().map(name -> top + "/" + name).toList());
+      var marked = LostStores.below(root, Exclusions.NONE);
+      return marked.isEmpty() ? "" : LostStores.text(top + "/", marked);
     } catch (IOException e) {
       checkMounted();
       return "whether stores into mappings were lost is not known: " + e.getMessage();

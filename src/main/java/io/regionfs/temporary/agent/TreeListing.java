@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Lists a tree for staging. It examines a directory's entries in the order of its listing, as
@@ -46,7 +47,7 @@ final class TreeListing {
   private final Queue<Link> symlinks = new ArrayDeque<>();
   private final Set<String> inWritableCaches = new HashSet<>();
   private final ClosingFiles closing = new ClosingFiles();
-  private final List<String> withLostStores = new ArrayList<>();
+  private final Map<String, LostStores.Loss> withLostStores = new LinkedHashMap<>();
   private final NewestNames newest = new NewestNames();
   private int top = -1;
   private boolean expectsLostStores;
@@ -73,7 +74,7 @@ final class TreeListing {
       walk(".");
       Map<String, String> links = source.lastCopy() ? decideLinks() : Map.of();
       if (!withLostStores.isEmpty()) {
-        failures.add(0, LostStores.text(withLostStores));
+        failures.add(0, LostStores.text(NativeText.of(source.directory()), withLostStores));
       }
       return new AgentCall.Tree(
           List.copyOf(files.values()),
@@ -231,8 +232,9 @@ final class TreeListing {
       failures.add(
           shown(name) + " is still open for writing, or its host is lost: its copy may lack bytes");
     }
-    if (expectsLostStores && lacksStores(name)) {
-      withLostStores.add(NativeText.of(source.directory()) + name.substring(1));
+    LostStores.Loss loss = expectsLostStores ? lossOf(name) : null;
+    if (loss != null) {
+      withLostStores.put(name.substring(1), loss);
       return; // the target may have a whole one
     }
     boolean dense = stat.size() > 0 && lacksBlocks && !isOneHole(name);
@@ -258,10 +260,10 @@ final class TreeListing {
   }
 
   /** The name may lead through a link, so the mark is read from the open file. */
-  private boolean lacksStores(String name) throws SystemCallException {
+  private LostStores.@Nullable Loss lossOf(String name) throws SystemCallException {
     int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
     try {
-      return LostStores.isMarked(file);
+      return LostStores.of(file);
     } finally {
       LibC.INSTANCE.close(file);
     }

@@ -26,6 +26,7 @@ import io.regionfs.proto.Settle;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -45,6 +46,7 @@ public final class Sessions {
   private final Supplier<OldEntries> old;
   private final ExportCommands exports;
   private final Seals seals;
+  private final LostMappers lostMappers;
 
   public Sessions(
       Inodes inodes, Nodes nodes, Supplier<OldEntries> old, ExportCommands exports, Seals seals) {
@@ -53,6 +55,7 @@ public final class Sessions {
     this.inodes = inodes;
     this.nodes = nodes;
     this.old = old;
+    this.lostMappers = new LostMappers(inodes);
   }
 
   /**
@@ -77,6 +80,10 @@ public final class Sessions {
     }
     Reply reply = FixedReplies.attributes(inode);
     begin(inode, open.getNode(), open.getWrite());
+    if (open.getWrite() && open.getMapper() != 0) {
+      Objects.requireNonNull(inode.opens).addMapper(open.getNode(), open.getMapper());
+      lostMappers.remove(inode, open.getMapper());
+    }
     return reply;
   }
 
@@ -251,7 +258,8 @@ public final class Sessions {
 
   /**
    * Ends all opens and locks of a node. Its write sessions become {@link
-   * io.regionfs.metaserver.state.records.LapsedWrites}.
+   * io.regionfs.metaserver.state.records.LapsedWrites}, and its writable mappings {@link
+   * LostMappers}.
    */
   public void endAll(int node) {
     inodes.lockMarks().endOfNode(node);
@@ -262,9 +270,16 @@ public final class Sessions {
       if (inode != null) {
         if (inode.opens != null && inode.opens.writes(node)) {
           nodes.onWriteLapsed(node, id);
+          markIfMapped(inode, inode.opens.mapper(node));
         }
         end(inode, node);
       }
+    }
+  }
+
+  private void markIfMapped(Inode file, long mapper) {
+    if (mapper != 0) {
+      lostMappers.add(file, mapper);
     }
   }
 

@@ -22,6 +22,9 @@ public final class Opens {
    */
   private final TreeMap<Integer, Boolean> nodes = new TreeMap<>();
 
+  /** Maps each writing node that has a writable mapping to its incarnation. Null at first. */
+  private @Nullable TreeMap<Integer, Long> mappers;
+
   private int writers;
   private boolean shared;
 
@@ -36,6 +39,9 @@ public final class Opens {
   Opens(List<SnapshotOpen> records, boolean shared) {
     for (SnapshotOpen record : records) {
       open(record.getNode(), record.getWrite());
+      if (record.getMapper() != 0) {
+        addMapper(record.getNode(), record.getMapper());
+      }
     }
     this.shared = shared;
   }
@@ -49,6 +55,19 @@ public final class Opens {
     }
   }
 
+  /** The node has a writable mapping, until its write session ends. */
+  public void addMapper(int node, long incarnation) {
+    if (mappers == null) {
+      mappers = new TreeMap<>();
+    }
+    mappers.put(node, incarnation);
+  }
+
+  /** The incarnation with which the node has mapped the file; 0 if it has not. */
+  public long mapper(int node) {
+    return mappers == null ? 0 : mappers.getOrDefault(node, 0L);
+  }
+
   /** A node writes that is not listed here; see {@link LapsedWrites}. */
   public void share() {
     shared = true;
@@ -60,6 +79,9 @@ public final class Opens {
       return false;
     }
     nodes.put(node, false);
+    if (mappers != null) {
+      mappers.remove(node);
+    }
     writers--;
     shared &= writers > 0;
     return true;
@@ -121,13 +143,21 @@ public final class Opens {
     List<SnapshotOpen> records = new ArrayList<>(nodes.size());
     nodes.forEach(
         (node, writes) ->
-            records.add(SnapshotOpen.newBuilder().setNode(node).setWrite(writes).build()));
+            records.add(
+                SnapshotOpen.newBuilder()
+                    .setNode(node)
+                    .setWrite(writes)
+                    .setMapper(mapper(node))
+                    .build()));
     return records;
   }
 
   void addTo(Fingerprint print) {
     nodes.forEach((node, writes) -> print.add(node).add(writes));
     print.add(writers).add(shared);
+    if (mappers != null) {
+      mappers.forEach((node, incarnation) -> print.add(node).add(incarnation));
+    }
     if (locks != null) {
       locks.addTo(print);
     }

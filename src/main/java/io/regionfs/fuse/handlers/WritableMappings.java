@@ -1,0 +1,165 @@
+package io.regionfs.fuse.handlers;
+
+import io.regionfs.fs.OpenFile;
+import io.regionfs.model.InodeId;
+import io.regionfs.posix.processes.Processes;
+import io.regionfs.posix.processes.SharedMappings;
+import io.regionfs.threads.DaemonThreads;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds the open files that need {@link OpenFile#noteMapped}. FUSE reports neither mmap(2) nor a
+ * store, so this class looks at the mappings of processes: before the kernel gets pages, and at
+ * intervals, for a mapping that finds all its pages in the cache. Thread-safe.
+ */
+final class WritableMappings implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(WritableMappings.class);
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+
+  /** Page faults wait no longer for the metadata service. */
+  private static final Duration PATIENCE = Duration.ofSeconds(2);
+
+  /** After a look, the pause is at least this many times as long as the look. */
+  private static final int PAUSE_FACTOR = 20;
+
+  private static final int THREADS = 4;
+
+  /** By handle: the files that are open to read and write, and whose mapping is not noted. */
+  private final Map<Long, Candidate> candidates = new ConcurrentHashMap<>();
+
+  private final ScheduledExecutorService timer = DaemonThreads.timer("fuse-mappings");
+  private final ExecutorService calls = DaemonThreads.pool(THREADS, "fuse-mapping-notes");
+  private final AtomicBoolean sweeping = new AtomicBoolean();
+  private volatile long device;
+
+  private final class Candidate {
+    final long handle;
+    final InodeId inode;
+    final OpenFile file;
+    final int opener;
+    volatile long nextLook = System.nanoTime();
+    volatile boolean isMapped;
+
+    /** Of the opener, which may end before it. Only for sweeps; 0 before the first one. */
+    int process;
+
+    private @Nullable CompletableFuture<Void> noted;
+
+    Candidate(long handle, InodeId inode, OpenFile file, int opener) {
+      this.handle = handle;
+      this.inode = inode;
+      this.file = file;
+      this.opener = opener;
+    }
+
+    /** The result completes when the service knows, or the patience has ended. */
+    synchronized CompletableFuture<Void> note() {
+      isMapped = true;
+      if (noted == null) {
+        noted =
+            CompletableFuture.runAsync(this::tell, calls)
+                .completeOnTimeout(null, PATIENCE.toNanos(), TimeUnit.NANOSECONDS);
+      }
+      return noted;
+    }
+
+    private void tell() {
+      try {
+        file.noteMapped();
+        candidates.remove(handle);
+      } catch (RuntimeException e) {
+        LOG.debug("The mapping of inode {} is not noted yet: {}", inode, e.getMessage());
+        var unused = timer.schedule(this::retry, INTERVAL.toNanos(), TimeUnit.NANOSECONDS);
+      }
+    }
+
+    private void retry() {
+      if (candidates.containsKey(handle)) {
+        calls.execute(this::tell);
+      }
+    }
+  }
+
+  /** The device number of the mount. */
+  void mountedAs(long number) {
+    device = number;
+  }
+
+  /** For a file that is open to read and write, and not passed through. */
+  void opened(long handle, InodeId inode, OpenFile file, int thread) {
+    candidates.put(handle, new Candidate(handle, inode, file, thread));
+    sweepAfter(INTERVAL.toNanos());
+  }
+
+  void released(long handle) {
+    candidates.remove(handle);
+  }
+
+  /** Called before the kernel gets pages. A process that hides its mappings may have one. */
+  void beforePages(long handle, int thread) {
+    Candidate one = candidates.get(handle);
+    if (one != null && (one.isMapped || mayBeMapped(one, thread))) {
+      one.note().join();
+    }
+  }
+
+  private boolean mayBeMapped(Candidate one, int thread) {
+    long start = System.nanoTime();
+    if (start - one.nextLook < 0) {
+      return false;
+    }
+    if (mappedBy(thread).map(inodes -> inodes.contains(one.inode.value())).orElse(true)) {
+      return true;
+    }
+    one.nextLook = start + PAUSE_FACTOR * (System.nanoTime() - start);
+    return false;
+  }
+
+  private Optional<Set<Long>> mappedBy(int thread) {
+    return SharedMappings.writable(thread, (int) device, (int) (device >>> 32));
+  }
+
+  @SuppressWarnings("FutureReturnValueIgnored") // a sweep always schedules the next one
+  private void sweepAfter(long nanos) {
+    if (!candidates.isEmpty() && !timer.isShutdown() && sweeping.compareAndSet(false, true)) {
+      timer.schedule(this::sweep, nanos, TimeUnit.NANOSECONDS);
+    }
+  }
+
+  private void sweep() {
+    long start = System.nanoTime();
+    try {
+      Map<Integer, Set<Long>> byProcess = new HashMap<>();
+      for (Candidate one : candidates.values()) {
+        one.process = one.process == 0 ? Processes.processOf(one.opener) : one.process;
+        Set<Long> mapped =
+            byProcess.computeIfAbsent(one.process, id -> mappedBy(id).orElse(Set.of()));
+        if (mapped.contains(one.inode.value())) {
+          var unused = one.note();
+        }
+      }
+    } finally {
+      sweeping.set(false);
+      sweepAfter(Math.max(INTERVAL.toNanos(), PAUSE_FACTOR * (System.nanoTime() - start)));
+    }
+  }
+
+  @Override
+  public void close() {
+    timer.shutdownNow();
+    calls.shutdownNow();
+  }
+}
