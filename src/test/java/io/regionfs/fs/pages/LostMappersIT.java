@@ -67,7 +67,10 @@ class LostMappersIT {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void copiesNameTheMappedFilesAndKeepTheCheckpoint(boolean hidden) throws Exception {
-    try (var cluster = hidden ? ClusterFixture.asUser(2, "after-5.15", "-o", "allow_other") : new ClusterFixture(2)) {
+    try (var cluster =
+        hidden
+            ? ClusterFixture.asUser(2, "after-5.15", "-o", "allow_other")
+            : new ClusterFixture(2)) {
       Path job = cluster.mnt(1).resolve("job");
       Path target = outside.resolve("target");
       onHost1(cluster, FILES).succeeded();
@@ -92,7 +95,8 @@ class LostMappersIT {
       onHost1(cluster, "dd of=job/buffer count=0 conv=notrunc,fsync").succeeded();
       Shell.Result saved = cluster.shell.regionfsInThisJvm("save", job, outside.resolve("tar"));
       assertThat(saved.err()).contains("buffer: it is missing: stores into its mapping may");
-      onHost1(cluster, "cd job; rm cached unmapped weights; ! sync buffer && sync buffer").succeeded();
+      onHost1(cluster, "cd job; rm cached unmapped weights; ! sync buffer && sync buffer")
+          .succeeded();
       cluster.shell.regionfsInThisJvm("persist", job, target).succeeded();
     }
   }
