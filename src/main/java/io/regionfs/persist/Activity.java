@@ -4,6 +4,7 @@ import static io.regionfs.archive.FileNames.upwards;
 
 import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.posix.FileStat;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
 import java.util.List;
@@ -14,6 +15,7 @@ import java.util.TreeMap;
 /** Follows the names of a directory from look to look. For one thread at a time. */
 final class Activity {
   static final long LARGE_BYTES = 1 << 20;
+  private static final Duration CLOSE_DELAY = Duration.ofMillis(500); // a mount reports closes late
 
   final QuietRule rule;
   final Map<String, Seen> seen = new TreeMap<>();
@@ -34,6 +36,7 @@ final class Activity {
     long size;
     Instant modified = Instant.MIN;
     Instant began = Instant.EPOCH; // of its last writing
+    Instant sized = Instant.EPOCH; // since when that writing has kept the size
     Instant changed = Instant.EPOCH;
     Instant active = Instant.EPOCH; // when it last changed or was open
 
@@ -41,6 +44,11 @@ final class Activity {
       this.name = name;
       this.isDirectory = isDirectory;
       this.isMarker = !isDirectory && rule.markers().matches(name);
+    }
+
+    /** Whether it has neither changed nor been open for writing since then. */
+    boolean hasEndedBy(Instant time) {
+      return !changed.isAfter(time) && !active.minus(CLOSE_DELAY).isAfter(time);
     }
 
     /** Whether a file that keeps failing passes is a log, a database or a mapped buffer. */
@@ -61,7 +69,8 @@ final class Activity {
       one.size = entry.file().size();
       one.isLarge = one.size >= LARGE_BYTES;
       one.modified = entry.file().modified();
-      one.began = one.changed = one.active = earlier(one.modified, base.header().time());
+      one.began =
+          one.sized = one.changed = one.active = earlier(one.modified, base.header().time());
       one.isOpen = entry.version().isEmpty();
       one.isLog = entry.log();
     }
@@ -106,7 +115,10 @@ final class Activity {
       Instant time = hasChanged ? one.changed : now;
       boolean becomesLarge = !one.isLarge && stat.size() >= LARGE_BYTES;
       boolean grows = one.size > 0 && stat.size() > one.size && !one.wasTruncated;
-      one.isSteady = (one.isOpen && isOpen) || !rule.isPause(one.active, time);
+      boolean keepsSize = stat.size() == one.size;
+      // Nobody looks during a pass, so a close may be seen long after the last look.
+      one.isSteady = (one.isOpen && (isOpen || keepsSize)) || !rule.isPause(one.active, time);
+      one.sized = one.isSteady && keepsSize ? one.sized : time;
       one.began = one.isSteady || grows ? one.began : time;
       one.isLog &= (one.isSteady || grows || isOpen) && stat.size() >= one.size && !becomesLarge;
       one.wasTruncated |= stat.size() < one.size;

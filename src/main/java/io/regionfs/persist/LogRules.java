@@ -1,7 +1,9 @@
 package io.regionfs.persist;
 
 import static io.regionfs.archive.FileNames.parent;
+import static io.regionfs.archive.FileNames.partAtNumbers;
 import static io.regionfs.archive.FileNames.stem;
+import static io.regionfs.archive.FileNames.upwards;
 import static io.regionfs.persist.Lists.only;
 
 import io.regionfs.archive.FileNames;
@@ -10,7 +12,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 
-/** Tells logs and databases, which never come to rest, from the files of a slow save. */
+/** Tells logs, databases and buffers, which never come to rest, from the files of a slow save. */
 final class LogRules {
   private static final Duration LONGEST_SAVE = Duration.ofMinutes(15);
 
@@ -20,12 +22,22 @@ final class LogRules {
   private final List<Seen> files;
   private final List<Seen> finished;
 
+  /** The new markers, and the finished large files of new numbered directories. */
+  private final List<Seen> endsOfSaves;
+
   LogRules(Activity activity, Baseline baseline, Instant newestGeneration) {
     this.quiet = activity.rule;
     this.baseline = baseline;
     this.newestGeneration = newestGeneration;
     this.files = activity.files();
     this.finished = only(files, this::isFinishedLargeFile);
+    this.endsOfSaves = only(files, this::isEndOfASave);
+  }
+
+  private boolean isEndOfASave(Seen file) {
+    return file.isMarker
+        ? baseline.isFresh(file)
+        : isFinishedLargeFile(file) && liesInANewNumberedDirectory(file);
   }
 
   private boolean isFinishedLargeFile(Seen file) {
@@ -46,7 +58,8 @@ final class LogRules {
     return !file.isLarge
         || outlastsAnySave(file)
         || isOldAndChangedInPlace(file)
-        || finished.stream().anyMatch(other -> isPassedBy(file, other));
+        || finished.stream().anyMatch(other -> isPassedBy(file, other))
+        || keepsItsSizeBesideASave(file);
   }
 
   private static boolean outlastsAnySave(Seen file) {
@@ -78,6 +91,26 @@ final class LogRules {
     }
     return !parent(finishedFile.name).equals(directory)
         || (wasBeingWrittenInTheGenerationBefore(file) && !isNewAndNumbered(directory));
+  }
+
+  /** A mapped buffer does, however soon the save follows its start. A slow shard grows. */
+  private boolean keepsItsSizeBesideASave(Seen file) {
+    return quiet.isPause(file.sized, file.active)
+        && !file.wasTruncated
+        && !liesInANewNumberedDirectory(file)
+        && endsOfSaves.stream().anyMatch(end -> outlasts(file, end.changed));
+  }
+
+  private boolean outlasts(Seen file, Instant endOfSave) {
+    return !file.sized.isAfter(endOfSave)
+        && !file.hasEndedBy(endOfSave)
+        && finished.stream()
+            .noneMatch(
+                shard -> shard.hasEndedBy(endOfSave) && partAtNumbers(file.name, shard.name));
+  }
+
+  private boolean liesInANewNumberedDirectory(Seen file) {
+    return upwards(parent(file.name)).anyMatch(this::isNewAndNumbered);
   }
 
   private boolean isNewAndNumbered(String directory) {

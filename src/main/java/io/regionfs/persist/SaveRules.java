@@ -5,7 +5,6 @@ import static io.regionfs.archive.FileNames.partAtNumbers;
 import static io.regionfs.persist.Lists.only;
 
 import io.regionfs.persist.Activity.Seen;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -17,8 +16,6 @@ import java.util.stream.Stream;
  * directory. Decision 62 has the reasons for their details.
  */
 final class SaveRules {
-  private static final Duration CLOSE_DELAY = Duration.ofMillis(500); // a mount reports closes late
-
   private final Changes changes;
   private final Look look;
   private final int skips;
@@ -79,8 +76,7 @@ final class SaveRules {
   }
 
   private boolean hasLastChangedBeforeTheLastMarker(Seen file) {
-    Instant marked = changes.lastMarked();
-    return !file.changed.isAfter(marked) && !file.active.minus(CLOSE_DELAY).isAfter(marked);
+    return file.hasEndedBy(changes.lastMarked());
   }
 
   private boolean hasLastChangedAtLeastTheQuietTimeAgo(Seen file) {

@@ -13,8 +13,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * One story for each rule. Its words are NAME for a large file, NAME. for a small one, NAME+ for
  * one that stays open, NAME< for one that is shorter than before, NAME: for one of 100 KiB, -NAME
- * for a removal, !NAME for a loss, ?NAME for a directory that answers EIO, and a number for so many
- * seconds.
+ * for a removal, !NAME for a loss, ?NAME for a directory that answers EIO, a number for so many
+ * seconds, and ~NUMBER for seconds without a look.
  */
 class SaveRulesTest {
   @ParameterizedTest
@@ -48,6 +48,19 @@ class SaveRulesTest {
           ''| pass db+ a 9 pass 9 KILLED                          | a db
           ''| pass new/db+ 9 pass a 9 KILLED                      | a new/db
           ''| db+ 9 pass 9 a 9 pass restart db+ 9 x. KILLED       | a db x
+          # A buffer that is mapped just before the first save
+          m | pass buf+ 1 1/a 1/m. 1 2/a 2/m. 9 KILLED            | 1/a 1/m 2/a 2/m buf
+          m | pass buf+ 1 1/a. 1/m. 9 KILLED                      | 1/a 1/m buf
+          m | pass buf+ 1 a m. 9 buf KILLED                       | a buf m
+          m | pass b0+ b1+ 1 1/a 1/m. 9 KILLED                    | 1/a 1/m b0 b1
+          ''| pass buf+ 1 1/a 9 KILLED                            | 1/a buf
+          m | pass buf+ 1 1/a 1/m. 9 2/a+ 9 KILLED                | 1/a 1/m buf
+          m | pass buf+ 1 1/a 1/m. 9 ~9 buf KILLED                | 1/a 1/m buf
+          # A shard that hangs is no buffer
+          m | a m. pass b+ c 9 KILLED                             | a m
+          m | a m. pass 9 b-1+ b-0 m. 9 KILLED                    | a m
+          m | a m. pass 2/b+ 2/c/a m. 9 KILLED                    | a m
+          m | pass 1/a 1/m. pass 1 b+ 9 KILLED                    | 1/a 1/m
           # Rule 3
           m | 9/a 9/m. pass 10/a 2000 SUCCEEDED                   | 9/a 9/m
           m | 1/a 1/m. pass 2/a 2/m. 3/a+ KILLED                  | 1/a 1/m 2/a 2/m
@@ -127,6 +140,8 @@ class SaveRulesTest {
       runs.pass();
     } else if (word.matches("\\d+")) {
       IntStream.range(0, 2 * Integer.parseInt(word)).forEach(any -> runs.look());
+    } else if (word.startsWith("~")) {
+      runs.directory.pass(1000 * Long.parseLong(word.substring(1)));
     } else if (word.startsWith("-")) {
       runs.directory.remove(name);
     } else if (word.startsWith("?")) {
