@@ -10,6 +10,7 @@ import hashlib
 import mmap
 import os
 import random
+import re
 import stat
 import sys
 
@@ -21,7 +22,7 @@ def paths(top):
     found = []
     for parent, directories, files in os.walk(top):
         # The marks of persist are directories.
-        directories[:] = [name for name in directories if not name.startswith(b".regionfs-persist-")]
+        directories[:] = [name for name in directories if not re.fullmatch(rb"\.regionfs-persist-[0-9a-f]+", name)]
         found += [os.path.relpath(os.path.join(parent, name), top) for name in directories + files]
     return sorted(found)
 

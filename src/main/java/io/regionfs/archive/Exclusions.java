@@ -15,9 +15,6 @@ import java.util.regex.PatternSyntaxException;
 public final class Exclusions {
   public static final Exclusions NONE = new Exclusions(List.of());
 
-  /** Begins the names of persist's own directories, which are always left out. */
-  public static final String OWN_PREFIX = ".regionfs-persist-";
-
   private final List<PathMatcher> matchers;
   private final Set<String> names;
 

@@ -67,7 +67,7 @@ public record NameFinder(
           continue;
         }
         boolean directory = isDirectory(name, entry);
-        if (directory && name.startsWith(Exclusions.OWN_PREFIX, name.lastIndexOf('/') + 1)) {
+        if (directory && OwnDirectories.isOne(root, name)) {
           continue;
         }
         if (directory && isReadOnlyCache(name)) {

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.archive.Caches;
-import io.regionfs.archive.Exclusions;
+import io.regionfs.archive.OwnDirectories;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.FileStat;
@@ -59,7 +59,7 @@ final class Lineage implements AutoCloseable {
   private String marked() throws SystemCallException {
     FileStat stat = FilesAt.stat(directory, "");
     int user = LibC.INSTANCE.getuid();
-    String name = Exclusions.OWN_PREFIX + Integer.toUnsignedString(user);
+    String name = OwnDirectories.PREFIX + Integer.toUnsignedString(user);
     boolean isOthers = (stat.mode() & STICKY) != 0 && user != 0 && user != stat.uid();
     if (!isOthers && !Caches.isOfOrigin(directory, ".")) {
       return ".";

@@ -7,8 +7,8 @@ import com.google.gson.Gson;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import io.regionfs.archive.Checksum;
-import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.MountAttributes;
+import io.regionfs.archive.OwnDirectories;
 import io.regionfs.archive.snapshot.Digest;
 import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.FileStat;
@@ -123,7 +123,7 @@ record Mailbox(Path path) {
         at != null && Files.isReadable(at) && !hostsAt(at).isEmpty();
         at = at.getParent()) {
       String name = word(LibC.INSTANCE.getuid() + " " + at.relativize(real) + " " + target);
-      places.add(0, at.resolve(Exclusions.OWN_PREFIX + name));
+      places.add(0, at.resolve(OwnDirectories.PREFIX + name));
     }
     return places;
   }

@@ -1,7 +1,7 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.archive.Caches;
-import io.regionfs.archive.Exclusions;
+import io.regionfs.archive.OwnDirectories;
 import io.regionfs.model.Counts;
 import io.regionfs.model.Sizes;
 import io.regionfs.posix.FileStat;
@@ -70,7 +70,7 @@ record FileCount(long files, long bytes, String largest, boolean complete) {
       return Caches.isReadOnlyCache(directory, ".")
           ? List.of()
           : Caches.list(directory).entries().stream()
-              .filter(entry -> !entry.name().startsWith(Exclusions.OWN_PREFIX))
+              .filter(entry -> !OwnDirectories.isOne(directory, entry.name()))
               .map(entry -> path + "/" + entry.name())
               .toList();
     } finally {

@@ -2,9 +2,9 @@ package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.archive.Caches;
-import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileNames;
 import io.regionfs.archive.LostStores;
+import io.regionfs.archive.OwnDirectories;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -212,7 +212,7 @@ final class TreeListing {
   private void addDirectory(int parent, String entry, String name) throws SystemCallException {
     if (source.lastCopy() && Caches.isReadOnlyCache(parent, entry)) {
       remarks.add(shown(name) + " " + Caches.LEFT_OUT);
-    } else if (!source.lastCopy() || !entry.startsWith(Exclusions.OWN_PREFIX)) {
+    } else if (!source.lastCopy() || !OwnDirectories.isOne(parent, entry)) {
       directories.add(name);
     }
   }

@@ -23,7 +23,8 @@ class UnsavedFilesTest {
     this.mount = mount;
     write("input/data", 10);
     Instant start = write("out/checkpoints/loaded", 10).plusNanos(1);
-    Polling.await("the clock of files", () -> write(".regionfs-persist-x/a", 1).isAfter(start));
+    String mail = ".regionfs-persist-00000000c0ffee00/00000000c0ffee01.copier";
+    Polling.await("the clock of files", () -> write(mail, 1).isAfter(start));
     unsaved = new UnsavedFiles(mount, List.of(mount.resolve("out/checkpoints")), start, true);
   }
 
