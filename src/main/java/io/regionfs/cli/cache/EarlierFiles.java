@@ -2,6 +2,7 @@ package io.regionfs.cli.cache;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.archive.Caches;
+import io.regionfs.archive.ChangeTimes;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -14,6 +15,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -60,8 +62,9 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
 
   /** Also if the directory has not become a cache. */
   void moveBack() {
+    List<String> moved = new ArrayList<>();
     try {
-      merge(waiting, directory);
+      merge(waiting, directory, moved);
     } catch (IOException e) {
       throw new CommandException(
           TerminalText.escape(
@@ -70,9 +73,41 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
                       NativeText.shown(directory), NativeText.shown(waiting), e.getMessage())),
           e);
     }
+    orderChangeTimes(moved);
   }
 
-  private void merge(String from, String to) throws IOException {
+  /** Each move has set a change time. What lies below the moved names has to follow them. */
+  private void orderChangeTimes(List<String> moved) {
+    List<String> paths = new ArrayList<>(moved);
+    for (int next = 0; next < paths.size(); next++) {
+      paths.addAll(ownEntries(paths.get(next)));
+    }
+    try {
+      ChangeTimes.order(
+          directory, paths.stream().map(path -> path.substring(directory.length() + 1)).toList());
+    } catch (SystemCallException e) {
+      err.println(
+          TerminalText.escape(
+              "the change times of the earlier files of %s are out of order: %s"
+                  .formatted(NativeText.shown(directory), e.getMessage())));
+    }
+  }
+
+  /** The paths of a directory's entries. None for any other file, and for another cache. */
+  private static List<String> ownEntries(String path) {
+    try {
+      return FilesAt.stat(path).isDirectory() && !Caches.isOfOrigin(FilesAt.AT_FDCWD, path)
+          ? names(path).stream().map(name -> path + "/" + name).toList()
+          : List.of();
+    } catch (SystemCallException e) {
+      return List.of(); // it is closed to this user, or a program has removed it
+    }
+  }
+
+  /**
+   * @param moved gets the new paths
+   */
+  private void merge(String from, String to, List<String> moved) throws IOException {
     FilesAt.setMode(FilesAt.AT_FDCWD, from, OWNER);
     for (String name : names(from)) {
       String earlier = from + "/" + name;
@@ -80,13 +115,15 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
       FileStat there = FilesAt.statIfThere(FilesAt.AT_FDCWD, place);
       if (there == null) {
         move(earlier, place);
+        moved.add(place);
       } else if (FilesAt.stat(earlier).isDirectory() && Caches.takesEntries(there)) {
-        merge(earlier, place);
+        merge(earlier, place, moved);
       } else if (hasSameBytes(earlier, place)) {
         FilesAt.remove(FilesAt.AT_FDCWD, earlier, false);
       } else {
         String beside = place + Caches.freeSuffix(FilesAt.AT_FDCWD, place);
         move(earlier, beside);
+        moved.add(beside);
         err.println(
             TerminalText.escape(
                 "the origin has %s too, so the earlier file is kept as %s"
