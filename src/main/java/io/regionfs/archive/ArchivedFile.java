@@ -62,6 +62,12 @@ public record ArchivedFile(
         xattrs, stripes);
   }
 
+  ArchivedFile withMode(int other) {
+    return new ArchivedFile(
+        name, type, other, uid, gid, major, minor, link, sameAs, size, segments, accessed, modified,
+        xattrs, stripes);
+  }
+
   ArchivedFile withStripes(String other) {
     return new ArchivedFile(
         name, type, mode, uid, gid, major, minor, link, sameAs, size, segments, accessed, modified,

@@ -1,12 +1,50 @@
 package io.regionfs.archive;
 
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.SystemCallException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Whom the files of a generation may admit in a target. Each directory precedes its entries. */
+/** Whom the files of a generation or an archive may admit. Each directory precedes its entries. */
 public final class Audiences {
   private Audiences() {}
+
+  /**
+   * A copy lacks the mount's directories above its top, so the top has to refuse whom those refuse.
+   * Other files are returned as they are.
+   *
+   * @param root the descriptor of the top
+   */
+  public static ArchivedFile closedIfTop(int root, ArchivedFile file) {
+    if (!file.name().isEmpty()) {
+      return file;
+    }
+    boolean hasAcl = file.xattrs().containsKey(ArchivedXattrs.ACCESS_ACL);
+    Audience copy = hasAcl ? Audience.EVERYBODY : Audience.ofSource(file);
+    return file.withMode(file.mode() & above(root).limit(copy));
+  }
+
+  private static Audience above(int root) {
+    Audience reach = Audience.EVERYBODY;
+    try {
+      if (!MountAttributes.isInMount(root)) {
+        return reach;
+      }
+      FileStat below = FilesAt.stat(root, ".");
+      for (String path = ".."; ; path += "/..") {
+        FileStat stat = FilesAt.stat(root, path);
+        if (stat.filesystem() != below.filesystem() || stat.inode() == below.inode()) {
+          return reach;
+        }
+        reach = reach.through(Audience.ofSource(root, path));
+        below = stat;
+      }
+    } catch (SystemCallException e) {
+      return Audience.NOBODY; // a directory above refuses even this user, or its host is lost
+    }
+  }
 
   /** A stored file can lie outside of its directory, so no directory of the target protects it. */
   public static Map<String, Audience> byName(List<ArchivedFile> files) {

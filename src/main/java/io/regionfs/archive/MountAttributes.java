@@ -54,6 +54,11 @@ public final class MountAttributes {
         .toList();
   }
 
+  /** Whether an open directory is one of RegionFS. */
+  static boolean isInMount(int directory) throws SystemCallException {
+    return attribute(directory, ".", HOSTS) != null;
+  }
+
   /** The name of this host. Empty if it takes no files. */
   public static String here(List<Host> hosts) {
     return hosts.stream().filter(Host::isHere).map(Host::name).findAny().orElse("");

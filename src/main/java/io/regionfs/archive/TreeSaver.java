@@ -229,7 +229,7 @@ public final class TreeSaver implements AutoCloseable {
     SavedFile file = read.file;
     String name = file.described().name();
     long start = writer.position();
-    writer.begin(striped.mark(file.described()));
+    writer.begin(striped.mark(Audiences.closedIfTop(root, file.described())));
     CRC32C written = new CRC32C();
     String failure = writeBytes(file, read.first, writer, written);
     if (failure != null && writer.cutAt(start)) {

@@ -2,6 +2,7 @@ package io.regionfs.archive.snapshot;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.archive.ArchivedFile;
+import io.regionfs.archive.Audiences;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.FileChangedException;
 import io.regionfs.archive.FileIdentity;
@@ -87,7 +88,7 @@ public final class TreeSnapshot implements AutoCloseable {
       snapshot.tree.openAll();
       snapshot.sumAhead();
       snapshot.findMoment();
-      snapshot.describe();
+      snapshot.describe(root);
       return snapshot;
     } catch (FileChangedException e) {
       try (snapshot) {
@@ -277,7 +278,7 @@ public final class TreeSnapshot implements AutoCloseable {
     }
   }
 
-  private void describe() throws IOException {
+  private void describe(int root) throws IOException {
     Map<FileIdentity, HeldFile> firstNames = firstNames();
     workers.forEach(
         sampled(firstNames),
@@ -290,7 +291,7 @@ public final class TreeSnapshot implements AutoCloseable {
         });
     StripedDirectories striped = new StripedDirectories();
     for (HeldFile held : tree.files().values()) {
-      ArchivedFile file = striped.mark(held.described());
+      ArchivedFile file = striped.mark(Audiences.closedIfTop(root, held.described()));
       String first = firstNames.getOrDefault(FileIdentity.of(held.stat()), held).name();
       if (file.type() == FileStat.SOCKET) {
         progress.warning(file.name(), "it is a socket, and is left out");
