@@ -100,6 +100,7 @@ class MappedBufferIT {
       } finally {
         program.destroyForcibly().waitFor();
       }
+      Thread.sleep(6_000); // within the quiet time, the lost count would belong to the next save
       for (int step = 1; step <= 3; step++) {
         Path checkpoint = Files.createDirectory(cluster.mnt(1).resolve("job/step-" + step));
         Files.write(checkpoint.resolve("model"), new byte[2 << 20]);
