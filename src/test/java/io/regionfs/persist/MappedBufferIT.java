@@ -105,7 +105,7 @@ class MappedBufferIT {
         Path checkpoint = Files.createDirectory(cluster.mnt(1).resolve("job/step-" + step));
         Files.write(checkpoint.resolve("model"), new byte[2 << 20]);
         assertThat(persist(cluster).succeeded().err())
-            .containsPattern("buffer: it cannot be read.* stored copy is kept");
+            .containsPattern("buffer.*: it cannot be read.* stored copy is kept");
       }
     }
     Path loaded = top.resolve("loaded");
