@@ -17,7 +17,8 @@ public final class OwnDirectories {
       Pattern.compile(Pattern.quote(PREFIX) + "(\\d{1,10}|\\p{XDigit}{16})");
 
   private static final Pattern MAIL =
-      Pattern.compile("(\\p{XDigit}{16}\\.){1,2}(copier|call|order|beat|answer)(\\.new)?");
+      Pattern.compile(
+          "\\p{XDigit}{16}(\\.\\p{XDigit}{1,16})?\\.(copier|call|order|beat|answer)(\\.new)?");
 
   private OwnDirectories() {}
 
