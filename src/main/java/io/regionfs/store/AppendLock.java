@@ -46,9 +46,9 @@ public final class AppendLock {
   private static final long ASKING_NANOS = SILENT_NANOS / 2;
 
   /**
-   * A call of another host.
+   * A thread of another host.
    *
-   * @param number tells it from the host's other calls, which must not use up its place
+   * @param number tells it from the host's other threads, which must not use up its place
    */
   public record Waiter(NodeId host, long number) {}
 

@@ -9,6 +9,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
+import io.regionfs.store.AppendLock;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -452,6 +453,32 @@ class AppendFaultsTest extends WorstMoments {
       assertThat(acknowledged).isCompletedWithValue(true);
       speedUp.run();
       busy.forEach(appending -> assertThat(cluster.join(appending)).isTrue());
+    }
+  }
+
+  /** New copies need another kind of turn, and dropped ones a new version of the layout. */
+  @ParameterizedTest
+  @CsvSource({"1, 2", "2, 1"})
+  void aWaitingAppendKeepsItsPlaceWhenTheLayoutChanges(String copiesBefore, String copiesAfter) {
+    NodeHost.Node first = start(4).get(0);
+    InodeId file = makeFile(first, directory(first, "replicas", copiesBefore, "stripe", "2x64K"));
+    NodeHost home = cluster.host(cluster.consensus.layoutOf(file).home());
+    Program writer = new Program(start(1).get(0));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      AppendLock turn = home.node().core().lent().find(file).appendTurn();
+      AppendLock.Waiter other = new AppendLock.Waiter(home.id(), 1);
+      assertThat(turn.tryEnter(other)).isTrue();
+      var acknowledged = cluster.inBackground(() -> appendSecond(writer, open));
+      cluster.pass(Duration.ofSeconds(3));
+      Programs.setAttribute(first, file, "replicas", copiesAfter);
+      cluster.pass(Duration.ofMillis(1500));
+
+      turn.leave();
+
+      assertThat(turn.tryEnter(other)).as("a newcomer gets the turn").isFalse();
+      assertThat(cluster.join(acknowledged)).isTrue();
+      assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
     }
   }
 

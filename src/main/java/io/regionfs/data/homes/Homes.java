@@ -59,6 +59,8 @@ public final class Homes implements AutoCloseable {
   /** Until when an interrupted attempt may still reach a home, by {@link Environment#nanos}. */
   private final ConcurrentHashMap<NodeId, Long> unfencedUntil = new ConcurrentHashMap<>();
 
+  private final ThreadLocal<Long> waiters;
+
   private volatile boolean closed;
 
   /**
@@ -77,6 +79,7 @@ public final class Homes implements AutoCloseable {
     this.fabric = fabric;
     this.transport = transport;
     this.options = options;
+    this.waiters = ThreadLocal.withInitial(() -> environment.random().nextLong());
   }
 
   /**
@@ -115,6 +118,14 @@ public final class Homes implements AutoCloseable {
    */
   public long appendRecordsSince(NodeId home, long nanos) {
     return peer(home).appendRecordsSince(nanos);
+  }
+
+  /**
+   * The number under which this thread waits for turns to append. It outlasts a call, so an
+   * operation that begins again under a new layout finds its place among the waiting.
+   */
+  public long waiter() {
+    return waiters.get();
   }
 
   public RemoteTraffic traffic() {

@@ -9,6 +9,7 @@ import io.regionfs.data.PartWrite;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.data.homes.HomeClient;
+import io.regionfs.data.homes.Homes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -41,6 +42,7 @@ final class RemoteAppender {
   /** A late answer makes an append seem older than it was, so the home is asked again. */
   private static final int MOST_QUESTIONS = 4;
 
+  private final Homes homes;
   private final Environment environment;
   private final InodeId inode;
   private final RemoteRegion region;
@@ -49,8 +51,9 @@ final class RemoteAppender {
   /** Whether the primary has refused to reserve a range for a turn. */
   private volatile boolean ordered;
 
-  RemoteAppender(Environment environment, InodeId inode, RemoteRegion region, StripeWriter writer) {
-    this.environment = environment;
+  RemoteAppender(Homes homes, InodeId inode, RemoteRegion region, StripeWriter writer) {
+    this.homes = homes;
+    this.environment = homes.environment();
     this.inode = inode;
     this.region = region;
     this.writer = writer;
@@ -70,7 +73,7 @@ final class RemoteAppender {
 
   /** Makes a call that needs the turn. It keeps its place among the waiting while it asks again. */
   private HomeReply inTurn(HomeCall.Builder call, long bytes) {
-    return region.untilAnswered(call.setWaiter(environment.random().nextLong()), bytes);
+    return region.untilAnswered(call.setWaiter(homes.waiter()), bytes);
   }
 
   /** The answer has no token if the home orders appends. */

@@ -97,7 +97,7 @@ final class RemoteRegion implements Region {
     this.writer = writer;
     this.overwriter = new RemotePageWriter(writer);
     this.stripes = new StripeWriter(writer);
-    this.appender = new RemoteAppender(homes.environment(), target.inode(), this, stripes);
+    this.appender = new RemoteAppender(homes, target.inode(), this, stripes);
     this.transfers =
         new Transfer.Source(
             target,
