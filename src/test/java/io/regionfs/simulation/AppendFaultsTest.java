@@ -6,10 +6,12 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.store.AppendLock;
+import io.regionfs.store.LentRegion;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -456,22 +458,29 @@ class AppendFaultsTest extends WorstMoments {
     }
   }
 
-  /** New copies need another kind of turn, and dropped ones a new version of the layout. */
+  /** The append begins again after a fence, and asks for another kind of turn after new copies. */
   @ParameterizedTest
-  @CsvSource({"1, 2", "2, 1"})
-  void aWaitingAppendKeepsItsPlaceWhenTheLayoutChanges(String copiesBefore, String copiesAfter) {
+  @ValueSource(booleans = {false, true})
+  void aWaitingAppendKeepsItsPlaceWhenTheLayoutChanges(boolean fenced) {
     NodeHost.Node first = start(4).get(0);
-    InodeId file = makeFile(first, directory(first, "replicas", copiesBefore, "stripe", "2x64K"));
+    InodeId file = makeFile(first, directory(first, "stripe", "2x64K"));
     NodeHost home = cluster.host(cluster.consensus.layoutOf(file).home());
     Program writer = new Program(start(1).get(0));
     try (OpenFile open = open(writer.node, file)) {
       writer.write(open, 0, 8, 1, true);
-      AppendLock turn = home.node().core().lent().find(file).appendTurn();
+      LentRegion region = home.node().core().lent().find(file);
+      AppendLock turn = region.appendTurn();
       AppendLock.Waiter other = new AppendLock.Waiter(home.id(), 1);
       assertThat(turn.tryEnter(other)).isTrue();
       var acknowledged = cluster.inBackground(() -> appendSecond(writer, open));
       cluster.pass(Duration.ofSeconds(3));
-      Programs.setAttribute(first, file, "replicas", copiesAfter);
+      if (fenced) {
+        Layout layout = cluster.consensus.layoutOf(file);
+        Layout next = home.node().metadata().changeLayout(file, layout, home.id(), false).layout();
+        region.layoutFence().ensure(next.version());
+      } else {
+        Programs.setAttribute(first, file, "replicas", "2");
+      }
       cluster.pass(Duration.ofMillis(1500));
 
       turn.leave();
