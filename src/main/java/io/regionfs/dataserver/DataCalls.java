@@ -760,7 +760,7 @@ final class DataCalls {
   }
 
   private static Waiter waiter(NodeId caller, HomeCall call) {
-    return new Waiter(caller, call.getWaiter());
+    return new Waiter(caller, call.getWaiter(), call.getWaitedNanos());
   }
 
   private static void takeTurn(LentRegion region, Waiter caller) {

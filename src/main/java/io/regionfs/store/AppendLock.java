@@ -1,6 +1,7 @@
 package io.regionfs.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.Seniority;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
@@ -19,8 +20,9 @@ import org.jspecify.annotations.Nullable;
  * meanwhile.
  *
  * <p>Other hosts' calls do not wait here, but ask again. So that no call or thread starves, nobody
- * gets the turn while another keeps asking that has waited two seconds longer. A strict order would
- * leave the turn unused during each of their pauses.
+ * gets the turn while another keeps asking that has waited two seconds longer, counted from the
+ * start of its operation ({@link Seniority}). A strict order would leave the turn unused during
+ * each of their pauses.
  *
  * <p>A turn is <em>broken</em> if it ends while its operations may still be on their way to the
  * file's parts. Later holders hear that until one of them has fenced these operations off.
@@ -49,8 +51,11 @@ public final class AppendLock {
    * A thread of another host.
    *
    * @param number tells it from the host's other threads, which must not use up its place
+   * @param waitedNanos how long ago its operation began
    */
-  public record Waiter(NodeId host, long number) {}
+  public record Waiter(NodeId host, long number, long waitedNanos) {}
+
+  private record RemoteThread(NodeId host, long number) {}
 
   private record Place(long since, long askedAt) {}
 
@@ -86,7 +91,7 @@ public final class AppendLock {
   @GuardedBy("this")
   private @Nullable CompletableFuture<Void> left;
 
-  /** Of each {@link Waiter} and {@link Thread} that was refused. Null: none. */
+  /** Of each {@link RemoteThread} and {@link Thread} that was refused. Null: none. */
   @GuardedBy("this")
   private @Nullable Map<Object, Place> places;
 
@@ -100,12 +105,13 @@ public final class AppendLock {
    * @throws FsException EINTR when interrupted
    */
   void enter() {
+    long beganAt = Seniority.beganAt(environment.nanos());
     try {
       while (true) {
         CompletableFuture<Void> next;
         long nanos;
         synchronized (this) {
-          if (tryTakeFor(Thread.currentThread())) {
+          if (tryTakeFor(Thread.currentThread(), beganAt)) {
             return;
           }
           next = left == null ? new CompletableFuture<>() : left;
@@ -130,14 +136,18 @@ public final class AppendLock {
 
   /** Takes the turn for a call, or notes that it waits. {@link #leave} gives it back. */
   public synchronized boolean tryEnter(Waiter call) {
-    return tryTakeFor(call);
+    long beganAt = environment.nanos() - call.waitedNanos();
+    return tryTakeFor(new RemoteThread(call.host(), call.number()), beganAt);
   }
 
   @GuardedBy("this")
-  private boolean tryTakeFor(Object waiter) {
+  private boolean tryTakeFor(Object waiter, long beganAt) {
     long now = environment.nanos();
     Place before = places == null ? null : places.remove(waiter);
-    long since = before == null || now - before.askedAt >= SILENT_NANOS ? now : before.since;
+    long since = beganAt;
+    if (before != null && now - before.askedAt < SILENT_NANOS && before.since - beganAt < 0) {
+      since = before.since; // a host of 0.9.0 does not say how long it has waited
+    }
     if (!isOwedToAnother(since, now) && tryTake()) {
       return true;
     }

@@ -470,7 +470,7 @@ class AppendFaultsTest extends WorstMoments {
       writer.write(open, 0, 8, 1, true);
       LentRegion region = home.node().core().lent().find(file);
       AppendLock turn = region.appendTurn();
-      AppendLock.Waiter other = new AppendLock.Waiter(home.id(), 1);
+      AppendLock.Waiter other = new AppendLock.Waiter(home.id(), 1, 0);
       assertThat(turn.tryEnter(other)).isTrue();
       var acknowledged = cluster.inBackground(() -> appendSecond(writer, open));
       cluster.pass(Duration.ofSeconds(3));
@@ -481,6 +481,36 @@ class AppendFaultsTest extends WorstMoments {
       } else {
         Programs.setAttribute(first, file, "replicas", "2");
       }
+      cluster.pass(Duration.ofMillis(1500));
+
+      turn.leave();
+
+      assertThat(turn.tryEnter(other)).as("a newcomer gets the turn").isFalse();
+      assertThat(cluster.join(acknowledged)).isTrue();
+      assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
+    }
+  }
+
+  @Test
+  void aWaitingAppendKeepsItsPlaceAlthoughItCannotAskForAWhile() {
+    NodeHost.Node first = start(2).get(0);
+    InodeId file = makeFile(first, directory(first, "stripe", "2x64K"));
+    NodeHost home = cluster.host(cluster.consensus.layoutOf(file).home());
+    Program writer = new Program(start(1).get(0));
+    try (OpenFile open = open(writer.node, file)) {
+      writer.write(open, 0, 8, 1, true);
+      LentRegion region = home.node().core().lent().find(file);
+      AppendLock turn = region.appendTurn();
+      AppendLock.Waiter other = new AppendLock.Waiter(home.id(), 1, 0);
+      assertThat(turn.tryEnter(other)).isTrue();
+      var acknowledged = cluster.inBackground(() -> appendSecond(writer, open));
+      cluster.pass(Duration.ofSeconds(3));
+      Runnable ask = refuseAsBusy(atHome(HomeCall::hasReserveAppend));
+      cluster.pass(Duration.ofMillis(1500));
+      Layout layout = cluster.consensus.layoutOf(file);
+      Layout next = home.node().metadata().changeLayout(file, layout, home.id(), false).layout();
+      region.layoutFence().ensure(next.version());
+      ask.run();
       cluster.pass(Duration.ofMillis(1500));
 
       turn.leave();

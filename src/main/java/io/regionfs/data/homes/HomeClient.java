@@ -2,6 +2,7 @@ package io.regionfs.data.homes;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.Seniority;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -163,7 +164,7 @@ public final class HomeClient {
 
     @Override
     public Reply with(HomeConnection link) throws RpcException, InterruptedException {
-      Request numbered = request != null ? request : begin(call);
+      Request numbered = request != null ? request : begin(withSeniority());
       request = numbered;
       Reply reply;
       try {
@@ -177,6 +178,15 @@ public final class HomeClient {
         granted(reply);
       }
       return unanswered && reply.hasNotPrimary() ? afterAnotherAttempt(reply) : reply;
+    }
+
+    /** A call that needs the turn to append says how long its operation has waited. */
+    private HomeCall withSeniority() {
+      if (call.getWaiter() == 0) {
+        return call;
+      }
+      long waited = homes.environment().nanos() - Seniority.beganAt(since);
+      return call.toBuilder().setWaitedNanos(waited).build();
     }
 
     private static Reply afterAnotherAttempt(Reply refusal) {

@@ -7,6 +7,7 @@ import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.Changes;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
+import io.regionfs.data.Seniority;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
@@ -89,6 +90,7 @@ public final class LayoutRegion implements Region {
    */
   private <T> T follow(
       long offset, long length, boolean writesBack, Function<Region, T> operation) {
+    long beganAt = regions.environment().nanos();
     Retry retry = null;
     Growth growth = null;
     View at = view;
@@ -101,7 +103,11 @@ public final class LayoutRegion implements Region {
           at = next == null ? view : reopen(at, next);
           next = null;
         }
-        T result = operation.apply(at.region);
+        Region region = at.region;
+        T result =
+            retry == null
+                ? operation.apply(region)
+                : Seniority.since(beganAt, () -> operation.apply(region));
         if (!used) {
           used = true;
         }
