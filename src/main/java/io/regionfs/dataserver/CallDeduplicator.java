@@ -23,7 +23,7 @@ import java.util.function.Supplier;
  * when there are too many, and {@link #mayHaveMissed} tells which repeated calls that concerns.
  */
 final class CallDeduplicator {
-  /** Of one caller. Only an older release, which acknowledges calls in order, gets that far. */
+  /** Of one caller. Only one with more open calls than a request can name gets that far. */
   private static final int MOST_ANSWERS = 8192;
 
   private final Environment environment;

@@ -1,12 +1,12 @@
 package io.regionfs.daemon.state;
 
 import io.regionfs.monitor.PageToken;
+import io.regionfs.posix.processes.PrivateFiles;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
 
 /**
@@ -34,8 +34,7 @@ public record PageLink(Path stateDirectory) {
   public PageToken publish(InetSocketAddress address) throws IOException {
     PageToken token = url().flatMap(PageToken::in).orElseGet(PageToken::random);
     forget();
-    Files.createFile(
-        file(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+    PrivateFiles.create(file());
     Files.writeString(file(), token.url(address) + "\n");
     return token;
   }

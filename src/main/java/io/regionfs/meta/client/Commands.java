@@ -224,7 +224,6 @@ final class Commands {
       if (reply.getErrno() != Errno.EDQUOT.code() || !again) {
         return reply;
       }
-      delegated.sync(); // an older service does not ask for it
     }
   }
 
