@@ -1,6 +1,7 @@
 package io.regionfs.model;
 
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * The only exception for failures above {@code data} and {@code meta}: an error number and what
@@ -58,5 +59,11 @@ public class FsException extends RuntimeException {
   /** The message without the error number. */
   public String detail() {
     return detail;
+  }
+
+  /** Whether the operation, or the search for a remedy, has found that the file does not exist. */
+  public boolean foundFileRemoved() {
+    return Stream.concat(Stream.of(this), Stream.of(getSuppressed()))
+        .anyMatch(one -> one instanceof FsException e && e.errno() == Errno.ENOENT);
   }
 }

@@ -354,6 +354,28 @@ class NewFileFaultsTest extends WorstMoments {
   }
 
   @Test
+  void aFileMayBeRemovedBeforeItsHomeHearsThatItGetsCopies() {
+    List<NodeHost.Node> nodes = start(2);
+    InodeId top = directory(nodes.get(0));
+    InodeId file = makeFile(nodes.get(0), top);
+    try (OpenFile open = open(nodes.get(0), file)) {
+      new Program(nodes.get(0)).write(open, 0, 8, 1, false);
+    }
+    Predicate<Network.Call> told = call -> call.request().getHome().hasKeepCopies();
+    List<Network.Call> sent = cluster.network.record(told);
+    Runnable deliver = cluster.network.hold(told);
+    var set =
+        cluster.runInBackground(() -> Programs.setAttribute(nodes.get(1), file, "replicas", "2"));
+    cluster.await(() -> !sent.isEmpty(), () -> "the home is not told");
+
+    cluster.nodes.get(0).files().unlink(top, NAME);
+    cluster.eventually(() -> assertThat(nodes.get(0).core().lent().status().regions()).isZero());
+    deliver.run();
+
+    assertThat(cluster.join(set)).isTrue();
+  }
+
+  @Test
   void aFileIsMadeAlthoughTheHostOfItsCopyLosesItsLease() {
     makeFileWithACopy(
         top -> {

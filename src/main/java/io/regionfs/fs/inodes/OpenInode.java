@@ -23,7 +23,6 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -546,10 +545,7 @@ public final class OpenInode {
    * and not know yet that its lease has run out.
    */
   public FsException orStale(FsException failure) {
-    boolean removed =
-        Stream.concat(Stream.of(failure), Stream.of(failure.getSuppressed()))
-            .anyMatch(one -> one instanceof FsException e && e.errno() == Errno.ENOENT);
-    return removed ? region.lostFailure() : failure;
+    return failure.foundFileRemoved() ? region.lostFailure() : failure;
   }
 
   /** What this node has cached of the inode is no longer valid. Needs no lock. */

@@ -7,6 +7,7 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.UserInput;
@@ -81,9 +82,20 @@ final class ReplicasAttribute {
       return;
     }
     if (file.atHome() || file.size() > 0 || file.layout().isReplicated()) {
-      regions.keepCopies(file.inode(), file.layout(), wanted);
+      keepCopies(file, wanted);
     } else if (wanted > 1) {
       emptyFiles.makeRegion(file, wanted);
+    }
+  }
+
+  /** A file that was removed after it had got the attribute needs no copies. */
+  private void keepCopies(Attributes file, int wanted) {
+    try {
+      regions.keepCopies(file.inode(), file.layout(), wanted);
+    } catch (FsException e) {
+      if (!e.foundFileRemoved()) {
+        throw e;
+      }
     }
   }
 
