@@ -3,6 +3,8 @@ package io.regionfs.client;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.SocketException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -19,15 +21,19 @@ public final class PortClaim implements AutoCloseable {
     this.socket = socket;
   }
 
-  /** The first free pair from this port on; empty: there is none. */
-  public static Optional<PortClaim> from(InetAddress address, int first) {
+  /** The first pair from this port on that is free at all addresses; empty: there is none. */
+  public static List<PortClaim> from(List<InetAddress> addresses, int first) {
     for (int port = first; port < first + 2 * MOST_PAIRS; port += 2) {
-      Optional<PortClaim> claim = of(address, port);
-      if (claim.isPresent()) {
-        return claim;
+      List<PortClaim> claims = new ArrayList<>();
+      for (InetAddress address : addresses) {
+        of(address, port).ifPresent(claims::add);
       }
+      if (claims.size() == addresses.size()) {
+        return claims;
+      }
+      claims.forEach(PortClaim::close);
     }
-    return Optional.empty();
+    return List.of();
   }
 
   /** Empty if this pair is claimed or in use. */

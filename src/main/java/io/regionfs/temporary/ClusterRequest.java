@@ -20,7 +20,26 @@ public record ClusterRequest(
   public record Mounts(
       @Nullable String memory, @Nullable Path memoryDirectory, List<String> options) {}
 
-  public record Links(Optional<String> network, FabricRequest.Wish fabric, boolean encrypts) {}
+  /**
+   * The networks to use.
+   *
+   * @param network an interface, or IP/BITS
+   * @param allCards whether RDMA too uses all equally fast links, as TCP always does
+   */
+  public record Links(
+      Optional<String> network, boolean allCards, FabricRequest.Wish fabric, boolean encrypts) {
+
+    /** Linux lets no interface have this name. */
+    private static final String ALL = "all";
+
+    /**
+     * @param network the value of {@code --network}
+     */
+    public static Links of(Optional<String> network, FabricRequest.Wish fabric, boolean encrypts) {
+      Optional<String> named = network.filter(text -> !text.equals(ALL));
+      return new Links(named, network.isPresent() && named.isEmpty(), fabric, encrypts);
+    }
+  }
 
   public record Stages(Optional<Path> in, Optional<Path> out, Optional<String> outFrom) {}
 
@@ -77,6 +96,11 @@ public record ClusterRequest(
                     one.ip().equals(member.ip())
                         && NetworkChoice.matches(links.network.get(), one))) {
       found.add("--network");
+    }
+    long cards =
+        addresses.stream().filter(HostAddress::rdma).map(HostAddress::device).distinct().count();
+    if (links.allCards && plan.network().rdma() && cards > 1 && member.furtherIps().isEmpty()) {
+      found.add("--network all");
     }
     if (links.fabric != FabricRequest.Wish.AUTO
         && (links.fabric == FabricRequest.Wish.VERBS) != plan.network().rdma()) {

@@ -84,11 +84,7 @@ final class LocalMount {
             .toList();
     List<ClusterPlan.Member> hosts = new ArrayList<>(plan.members());
     hosts.add(
-        new ClusterPlan.Member(
-            host,
-            network.choice().ipOf(host),
-            network.portsOf(host).node(),
-            new ClusterPlan.MountSettings(MEMORY, "/dev/shm", mountOptions)));
+        network.member(host, new ClusterPlan.MountSettings(MEMORY, "/dev/shm", mountOptions)));
     ClusterPlan whole = plan.with(hosts);
     agents.all(
         step, List.of(host), AgentCall.JOIN, own -> new AgentCall.Join(whole, secret, false));

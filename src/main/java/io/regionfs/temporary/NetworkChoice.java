@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.BiPredicate;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -40,12 +41,7 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
    * RDMA first, because the speed of its links does not matter.
    */
   static List<NetworkChoice> candidates(Map<String, List<HostAddress>> hosts, Wish wish) {
-    Map<String, Long> owners =
-        hosts.values().stream()
-            .flatMap(list -> list.stream().map(HostAddress::ip).distinct())
-            .collect(Collectors.groupingBy(Function.identity(), Collectors.counting()));
-    // An address that several hosts have is a private bridge, such as Docker's.
-    Predicate<HostAddress> unique = one -> Objects.equals(owners.get(one.ip()), 1L);
+    Predicate<HostAddress> unique = uniqueAmong(hosts);
     List<NetworkChoice> all = new ArrayList<>();
     if (wish != Wish.SOFT) {
       all.addAll(candidates(hosts, unique.and(HostAddress::rdma), true));
@@ -57,6 +53,24 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
       all.sort(Comparator.comparingLong(choice -> -choice.worth()));
     }
     return all.stream().distinct().toList();
+  }
+
+  /** An address that several hosts have is a private bridge, such as Docker's. */
+  private static Predicate<HostAddress> uniqueAmong(Map<String, List<HostAddress>> hosts) {
+    Map<String, Long> owners =
+        hosts.values().stream()
+            .flatMap(list -> list.stream().map(HostAddress::ip).distinct())
+            .collect(Collectors.groupingBy(Function.identity(), Collectors.counting()));
+    return one -> Objects.equals(owners.get(one.ip()), 1L);
+  }
+
+  /** The best address of each host that passes a test, if all hosts have one. */
+  static Optional<NetworkChoice> where(
+      Map<String, List<HostAddress>> hosts, BiPredicate<String, HostAddress> test, boolean rdma) {
+    Map<String, List<HostAddress>> passed = new LinkedHashMap<>();
+    hosts.forEach(
+        (host, all) -> passed.put(host, all.stream().filter(one -> test.test(host, one)).toList()));
+    return of(passed, uniqueAmong(hosts), BEST_FIRST, rdma);
   }
 
   private static List<NetworkChoice> candidates(
@@ -108,8 +122,27 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
     return addresses.values().stream().mapToInt(HostAddress::megabits).min().orElse(0);
   }
 
+  HostAddress addressOf(String host) {
+    return Objects.requireNonNull(addresses.get(host));
+  }
+
   String ipOf(String host) {
-    return Objects.requireNonNull(addresses.get(host)).ip();
+    return addressOf(host).ip();
+  }
+
+  static List<String> ipsOf(String host, List<NetworkChoice> links) {
+    return links.stream().map(link -> link.ipOf(host)).toList();
+  }
+
+  /** For display: the cards of these links on the first host, as in eth1, eth2. */
+  static String cardsOf(List<NetworkChoice> links) {
+    return links.stream()
+        .map(link -> link.cardOf(link.addresses.values().iterator().next()))
+        .collect(Collectors.joining(", "));
+  }
+
+  private String cardOf(HostAddress address) {
+    return rdma ? address.device() : address.interfaceName();
   }
 
   /** For display: 10.1.0.0/16 (mlx5_0, 400 Gbit/s). */
@@ -117,7 +150,7 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
     return "%s (%s%s)"
         .formatted(
             some(HostAddress::network),
-            some(rdma ? HostAddress::device : HostAddress::interfaceName),
+            some(this::cardOf),
             megabits() == 0 ? "" : ", " + Sizes.linkSpeed(megabits()));
   }
 

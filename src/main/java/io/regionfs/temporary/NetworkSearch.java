@@ -13,22 +13,33 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
-import java.util.UUID;
 import java.util.stream.Collectors;
 
 /** Tries the {@link NetworkChoice}s until the hosts reach their {@link Neighbours}. */
 record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan> running) {
 
-  /** A choice that works, and the ports that the agents hold. */
-  record Found(NetworkChoice choice, Map<String, AgentCall.Ports> ports) {
+  /** The links that work, and the ports that the agents hold on all of them. */
+  record Found(
+      NetworkChoice choice, List<NetworkChoice> further, Map<String, AgentCall.Ports> ports) {
     AgentCall.Ports portsOf(String host) {
       return Objects.requireNonNull(ports.get(host));
     }
 
-    private AgentCall.Peer peer(String host) {
-      return new AgentCall.Peer(
-          host, choice.ipOf(host), portsOf(host).node(), portsOf(host).token());
+    ClusterPlan.Member member(String host, ClusterPlan.MountSettings settings) {
+      List<String> furtherIps = NetworkChoice.ipsOf(host, further);
+      return new ClusterPlan.Member(
+          host, choice.ipOf(host), furtherIps, portsOf(host).node(), settings);
+    }
+
+    /** For display: 10.1.0.0/16 (eth0, 100 Gbit/s) and 2 more links (eth1, eth2). */
+    String text() {
+      return further.isEmpty()
+          ? choice.text()
+          : "%s and %s (%s)"
+              .formatted(
+                  choice.text(),
+                  Counts.of(further.size(), "more link"),
+                  NetworkChoice.cardsOf(further));
     }
   }
 
@@ -43,13 +54,19 @@ record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan
       if (!failed.isEmpty()) {
         reportFailure(failed.get(failed.size() - 1), failures);
       }
-      Agents.Results<AgentCall.Ports> probed = probe(choice, wish);
-      failures = probed.failures();
+      List<NetworkChoice> offered = furtherLinks(choice, hosts, failed);
+      boolean takesAll = !choice.rdma() || options.links().allCards() || running.isPresent();
+      List<NetworkChoice> further = takesAll ? offered : List.of();
+      NetworkProbe probe = new NetworkProbe(choice, further);
+      failures = run(probe, choice, wish);
       if (failures.isEmpty()) {
         if (running.isEmpty()) {
           reportChoice(hosts, choice, failed);
         }
-        return new Found(choice, probed.replies());
+        if (further.size() < offered.size()) {
+          suggestAllCards(offered);
+        }
+        return new Found(choice, working(further, probe), probe.ports());
       }
       failed.add(choice);
     }
@@ -59,35 +76,53 @@ record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan
   }
 
   /** A user who insists on RDMA gets it with any limit of locked memory that a node accepts. */
-  private Agents.Results<AgentCall.Ports> probe(NetworkChoice choice, Wish wish)
+  private Map<String, String> run(NetworkProbe probe, NetworkChoice choice, Wish wish)
       throws InterruptedException {
-    Set<String> hosts = choice.addresses().keySet();
-    String token = UUID.randomUUID().toString();
     RdmaOptions rdma = choice.rdma() ? RdmaOptions.of(options.settings(running).options()) : null;
-    int count = wish == Wish.VERBS ? 1 : hosts.size();
-    Agents.Results<AgentCall.Ports> ports =
-        agents.each(
-            "choosing ports",
-            hosts,
-            AgentCall.LISTEN,
-            host -> new AgentCall.Listen(choice.ipOf(host), token, rdma, count));
-    if (!ports.failures().isEmpty()) {
-      return ports;
+    return probe.run(agents, rdma, wish == Wish.VERBS ? 1 : choice.addresses().size());
+  }
+
+  /** The links of a host alone would carry nothing. */
+  private List<NetworkChoice> furtherLinks(
+      NetworkChoice first, Map<String, AgentCall.Examined> hosts, List<NetworkChoice> failed) {
+    Map<String, List<HostAddress>> allowed = new LinkedHashMap<>();
+    hosts.forEach(
+        (host, examined) ->
+            allowed.put(
+                host, examined.addresses().stream().filter(one -> mayAdd(host, one)).toList()));
+    return running
+        .map(plan -> FurtherLinks.ofMembers(first, allowed, plan))
+        .orElseGet(
+            () -> hosts.size() > 1 ? FurtherLinks.beside(first, allowed, failed) : List.of());
+  }
+
+  private boolean mayAdd(String host, HostAddress address) {
+    return running
+        .flatMap(plan -> plan.member(host))
+        .map(member -> member.furtherIps().contains(address.ip()))
+        .or(() -> options.links().network().map(name -> NetworkChoice.matches(name, address)))
+        .orElse(true);
+  }
+
+  /** Hosts that join a cluster cannot skip a link, because nodes match links by position. */
+  private List<NetworkChoice> working(List<NetworkChoice> further, NetworkProbe probe) {
+    List<NetworkChoice> working = new ArrayList<>();
+    for (int link = 0; link < further.size(); link++) {
+      if (!probe.failuresOf(link).isEmpty()) {
+        reportFailure(further.get(link), probe.failuresOf(link));
+      } else if (running.isEmpty() || working.size() == link) {
+        working.add(further.get(link));
+      }
     }
-    Found found = new Found(choice, ports.replies());
-    Map<String, List<String>> neighbours = Neighbours.of(hosts, hosts);
-    Agents.Results<AgentCall.Empty> reached =
-        agents.each(
-            "testing the network",
-            hosts,
-            AgentCall.REACH,
-            host ->
-                new AgentCall.Reach(
-                    token,
-                    Objects.requireNonNull(neighbours.get(host)).stream()
-                        .map(found::peer)
-                        .toList()));
-    return new Agents.Results<>(ports.replies(), reached.failures());
+    return working;
+  }
+
+  private void suggestAllCards(List<NetworkChoice> unused) {
+    agents
+        .reporter()
+        .say(
+            "--network all would also use %s. Atomics are then RPCs, and pinned memory counts once for each card"
+                .formatted(NetworkChoice.cardsOf(unused)));
   }
 
   /** Each host names another peer, so one host speaks for all. */

@@ -188,7 +188,7 @@ public final class Startup {
     if (stageIn.isPresent()) {
       stageIn.get().copyIn(plan, outlives || options.stages().out().isPresent());
     }
-    return new Cluster(whole, hosts, started, lentBytes, network.choice().text());
+    return new Cluster(whole, hosts, started, lentBytes, network.text());
   }
 
   private void reportUnapplied(
@@ -337,12 +337,7 @@ public final class Startup {
     List<ClusterPlan.Member> members = new ArrayList<>(plan.members());
     for (String host : wanted) {
       if (plan.member(host).isEmpty()) {
-        members.add(
-            new ClusterPlan.Member(
-                host,
-                network.choice().ipOf(host),
-                network.portsOf(host).node(),
-                options.settings(running)));
+        members.add(network.member(host, options.settings(running)));
       }
     }
     return plan.with(members)

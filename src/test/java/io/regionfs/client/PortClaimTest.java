@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.util.List;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.Queue;
@@ -28,7 +29,7 @@ class PortClaimTest {
     Queue<PortClaim> claims = new ConcurrentLinkedQueue<>();
     Callable<Integer> start =
         () -> {
-          PortClaim claim = PortClaim.from(address(), Addresses.DEFAULT_PORT).orElseThrow();
+          PortClaim claim = PortClaim.from(List.of(address()), Addresses.DEFAULT_PORT).get(0);
           claims.add(claim);
           for (int attempt = 0; attempt < 20; attempt++) {
             new ServerSocket(claim.port() + attempt % 2, 1, address()).close();
@@ -50,7 +51,7 @@ class PortClaimTest {
 
   @Test
   void aPairIsFreeWhenItsClaimAndItsServerHaveEnded() throws Exception {
-    PortClaim claim = PortClaim.from(address(), Addresses.DEFAULT_PORT).orElseThrow();
+    PortClaim claim = PortClaim.from(List.of(address()), Addresses.DEFAULT_PORT).get(0);
     int port = claim.port();
     try (ServerSocket server = new ServerSocket(port + 1, 1, address())) {
       claim.close();

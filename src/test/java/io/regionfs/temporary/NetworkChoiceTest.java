@@ -3,6 +3,7 @@ package io.regionfs.temporary;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.temporary.agent.AgentCall.Examined;
+import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.temporary.agent.HostAddress;
 import io.regionfs.temporary.agent.HostCards.Unusable;
 import io.regionfs.verbs.disni.FabricRequest.Wish;
@@ -116,6 +117,86 @@ class NetworkChoiceTest {
         List.of(card("ib0", "mlx5_0", 400, 1, 20), card("ib1", "mlx5_1", 400, 1, 21));
     assertThat(NetworkChoice.candidates(Map.of("a", a, "b", b), Wish.AUTO).get(0).text())
         .isEqualTo("10.1.0.0/16 (mlx5_0, 400 Gbit/s)");
+  }
+
+  private static Map<String, List<HostAddress>> twoHosts(IntFunction<List<HostAddress>> host) {
+    return new TreeMap<>(Map.of("a", host.apply(1), "b", host.apply(2)));
+  }
+
+  private static List<String> further(Wish wish, IntFunction<List<HostAddress>> host) {
+    Map<String, List<HostAddress>> hosts = twoHosts(host);
+    NetworkChoice first = NetworkChoice.candidates(hosts, wish).get(0);
+    return NetworkChoice.ipsOf("b", FurtherLinks.beside(first, hosts, List.of()));
+  }
+
+  private static List<HostAddress> rails(int count, int host) {
+    return IntStream.range(0, count)
+        .mapToObj(rail -> card("eth" + rail, "mlx5_" + rail, 100, 10 + rail, host))
+        .toList();
+  }
+
+  @Test
+  void furtherLinksAreAsFastAsTheFirstAndAllHostsHaveThem() {
+    IntFunction<List<HostAddress>> host =
+        i ->
+            List.of(
+                card("eth3", "mlx5_3", 100, 13, i),
+                card("eth0", "mlx5_0", 100, 10, i),
+                card("eth1", "", 100, 11, i),
+                card("eth2", "mlx5_2", i == 1 ? 100 : 25, 12, i),
+                card("only" + i, "mlx5_4", 100, 20 + i, i),
+                card("management", "", 1, 30, i));
+    assertThat(further(Wish.SOFT, host)).containsExactly("10.11.0.2", "10.13.0.2");
+    assertThat(further(Wish.VERBS, host)).containsExactly("10.13.0.2");
+    assertThat(further(Wish.SOFT, i -> rails(10, i))).hasSize(FurtherLinks.MOST_LINKS - 1);
+  }
+
+  @Test
+  void aSecondAddressACardInTheSameSubnetABridgeAndATunnelAreNoFurtherLinks() {
+    IntFunction<List<HostAddress>> host =
+        i ->
+            List.of(
+                card("eth0", "", 0, 10, i),
+                card("eth0", "", 0, 11, i),
+                card("eth1", "", 0, 10, 100 + i),
+                card("kube0", "", 0, 20 + i, 1),
+                card("podman0", "", 0, 30, 1),
+                new HostAddress("100.64.0." + i, "100.64.0.0/24", "vpn", "", 0, false, true));
+    assertThat(further(Wish.SOFT, host)).isEmpty();
+  }
+
+  @Test
+  void routedRailsAreMatchedByTheirInterfaces() {
+    IntFunction<List<HostAddress>> host =
+        i -> List.of(card("eth0", "", 400, 10 + i, 1), card("eth1", "", 400, 20 + i, 1));
+    assertThat(further(Wish.SOFT, host)).containsExactly("10.22.0.1");
+  }
+
+  @Test
+  void aJoiningHostTakesTheLinksOfTheClusterUpToTheFirstThatItLacks() {
+    List<String> kept = List.of("10.12.0.1", "10.11.0.1", "10.13.0.1");
+    ClusterPlan.MountSettings settings = new ClusterPlan.MountSettings(null, "/dev/shm", List.of());
+    ClusterPlan plan =
+        new ClusterPlan(
+            "id",
+            "/m",
+            "",
+            false,
+            new ClusterPlan.Access(null, "/tmp"),
+            new ClusterPlan.Network(false, false),
+            null,
+            null,
+            List.of(),
+            List.of(new ClusterPlan.Member("a", "10.10.0.1", kept, 7470, settings)),
+            ClusterPlan.History.ofNew(1));
+    Map<String, List<HostAddress>> hosts = twoHosts(i -> rails(4, i));
+    NetworkChoice first = NetworkChoice.candidates(hosts, Wish.SOFT).get(0);
+    assertThat(NetworkChoice.ipsOf("b", FurtherLinks.ofMembers(first, hosts, plan)))
+        .containsExactly("10.12.0.2", "10.11.0.2", "10.13.0.2");
+
+    hosts.put("b", rails(4, 2).stream().filter(one -> !one.ip().equals("10.11.0.2")).toList());
+    assertThat(NetworkChoice.ipsOf("b", FurtherLinks.ofMembers(first, hosts, plan)))
+        .containsExactly("10.12.0.2");
   }
 
   private static String unused(List<HostAddress> a, List<HostAddress> b, Unusable... cards) {

@@ -53,9 +53,10 @@ final class UpOptions {
 
   @Option(
       names = "--network",
-      paramLabel = "INTERFACE|IP/BITS",
+      paramLabel = "INTERFACE|IP/BITS|all",
       description =
-          "The network to use: ib0, or 10.1.0.0/16. Default: the fastest that connects all hosts.")
+          "The network to use: ib0, or 10.1.0.0/16. Default: the fastest that connects all hosts,"
+              + " and over TCP all links that are as fast. 'all' takes these with RDMA too.")
   private @Nullable String network;
 
   @Option(
@@ -97,7 +98,7 @@ final class UpOptions {
     options.addAll(disk.asMountOptions(Path.of(mountPoint)));
     return new ClusterRequest(
         new ClusterRequest.Mounts(memory, memoryDirectory, options),
-        new ClusterRequest.Links(
+        ClusterRequest.Links.of(
             Optional.ofNullable(network).map(UserInput::strip), fabric, encrypts),
         new ClusterRequest.Stages(
             Optional.ofNullable(stageIn)

@@ -104,7 +104,7 @@ public final class Agent {
     answer(AgentCall.LOCK, none -> share().find());
     answer(AgentCall.EXAMINE, none -> share().examine());
     answer(AgentCall.LISTEN, ports::listen);
-    perform(AgentCall.REACH, ports::reach);
+    answer(AgentCall.REACH, ports::reach);
     answer(AgentCall.SECRET, none -> new AgentCall.Text(share().secret()));
     perform(
         AgentCall.JOIN,

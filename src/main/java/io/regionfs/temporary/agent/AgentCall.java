@@ -42,12 +42,12 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Empty, Examined> EXAMINE =
       new AgentCall<>("examine", Empty.class, Examined.class, SHORT);
 
-  /** Reserves ports at an address, and answers {@link #REACH} there. */
+  /** Reserves ports at the addresses of a host, and answers {@link #REACH} there. */
   public static final AgentCall<Listen, Ports> LISTEN =
       new AgentCall<>("listen", Listen.class, Ports.class, SHORT);
 
-  public static final AgentCall<Reach, Empty> REACH =
-      new AgentCall<>("reach", Reach.class, Empty.class, SHORT);
+  public static final AgentCall<Reach, Reached> REACH =
+      new AgentCall<>("reach", Reach.class, Reached.class, SHORT);
 
   /** The cluster's secret. A host that has none makes one. */
   public static final AgentCall<Empty, Text> SECRET =
@@ -291,20 +291,35 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /**
    * Asks for ports.
    *
+   * @param furtherIps those of its other links
    * @param token what the agent answers there
    * @param rdma how it opens its RDMA device for an {@link RdmaProbe}; null: not at all
    * @param hosts for how many hosts its locked memory has to suffice
    */
-  public record Listen(String ip, String token, @Nullable RdmaOptions rdma, int hosts) {}
+  public record Listen(String ip, List<String> furtherIps, String token, @Nullable RdmaOptions rdma, int hosts) {}
 
   /** The first ports of two free pairs. */
-  public record Ports(int node, int replica, @Nullable LentToken token) {}
+  public record Ports(int node, int replica, @Nullable LentToken token, List<FurtherLink> further) {}
+
+  /**
+   * The answer for one of {@link Listen#furtherIps}.
+   *
+   * @param failure why the agent does not listen there; empty: it does
+   */
+  public record FurtherLink(@Nullable LentToken token, String failure) {}
 
   /** Where an {@link RdmaProbe} has its memory, and where it answers calls. */
   public record LentToken(int port, int callPort, long address, int key, boolean atomics) {}
 
-  /** Asks to connect to agents. No agent has the same place in the lists of two others. */
-  public record Reach(String token, List<Peer> peers) {}
+  /**
+   * Asks to connect to agents. No agent has the same place in the lists of two others.
+   *
+   * @param further the same agents on each further link
+   */
+  public record Reach(String token, List<Peer> peers, List<List<Peer>> further) {}
+
+  /** For each further link why it has failed, or an empty text. */
+  public record Reached(List<String> furtherFailures) {}
 
   /** An agent that listens. */
   public record Peer(String host, String ip, int port, @Nullable LentToken token) {}

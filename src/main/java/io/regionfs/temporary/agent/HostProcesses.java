@@ -5,6 +5,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
 import io.regionfs.admin.MoveMessages;
+import io.regionfs.client.Addresses;
 import io.regionfs.daemon.Launch;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.LentDirectory;
@@ -19,6 +20,7 @@ import io.regionfs.posix.processes.Processes;
 import io.regionfs.restart.MountRecords;
 import io.regionfs.restart.Watchdog;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -292,6 +294,10 @@ final class HostProcesses {
   private List<String> commonOptions(ClusterPlan plan, String listen, Path state) {
     List<String> words = new ArrayList<>(List.of("--state-dir", state.toString()));
     words.add("--listen=" + listen);
+    // A link can be gone after a reboot. Peers match links by position, so those after it go too.
+    plan.member(host).map(ClusterPlan.Member::furtherIps).orElse(List.of()).stream()
+        .takeWhile(ip -> Addresses.isOfThisHost(new InetSocketAddress(ip, 0).getAddress()))
+        .forEach(ip -> words.add("--also-listen=" + ip));
     words.add("--secret-file=" + work.secret());
     words.add("--fabric=" + (plan.network().rdma() ? "verbs" : "soft"));
     if (plan.network().encrypts()) {

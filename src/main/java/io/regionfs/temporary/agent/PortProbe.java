@@ -4,70 +4,81 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.PortClaim;
 import io.regionfs.threads.DaemonThreads;
-import io.regionfs.verbs.disni.FabricRequest;
-import io.regionfs.verbs.disni.FabricSelection;
-import io.regionfs.verbs.soft.SoftDeviceOptions;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Claims the ports of a host while the agent lives, and listens there until its processes start.
- * Other agents connect to them, so a firewall or a wrong network is found before anything runs.
+ * Other agents connect to them, so a firewall or a wrong network is found before anything runs. A
+ * host has the same ports on all of its links. The failure of its first link is thrown; that of a
+ * further link is part of the answer.
  */
 final class PortProbe {
-
-  private static final int BACKLOG = 256;
-  private static final int TIMEOUT_MILLIS = 5000;
-
-  private final List<ServerSocket> sockets = new ArrayList<>();
   private final List<PortClaim> claims = new ArrayList<>();
-  private final List<Thread> threads = new ArrayList<>();
-  private volatile @Nullable RdmaProbe rdma;
+  private final List<LinkProbe> links = new CopyOnWriteArrayList<>();
 
   /** Gives up the ports of an earlier call. */
   synchronized AgentCall.Ports listen(AgentCall.Listen request)
       throws IOException, InterruptedException {
     release();
     dropClaims();
-    InetAddress address = InetAddress.getByName(request.ip());
-    int node = claim(address, Addresses.DEFAULT_PORT);
-    int replica = claim(address, node + 2);
-    for (int port : List.of(node, replica)) {
-      ServerSocket socket = new ServerSocket(port, BACKLOG, address);
-      sockets.add(socket);
-      threads.add(DaemonThreads.start(() -> answer(socket, request.token()), "port-probe"));
+    List<InetAddress> addresses = parse(request.ip(), request.furtherIps());
+    int node = claim(addresses, Addresses.DEFAULT_PORT);
+    int replica = claim(addresses, node + 2);
+    RdmaOptions rdma = request.rdma();
+    ProbedDevices devices =
+        rdma == null ? null : new ProbedDevices(rdma, addresses, request.hosts());
+    AgentCall.LentToken first = open(addresses.get(0), request.token(), node, replica, devices);
+    List<AgentCall.FurtherLink> further = new ArrayList<>();
+    for (InetAddress address : addresses.subList(1, addresses.size())) {
+      try {
+        AgentCall.LentToken lent = open(address, request.token(), node, replica, devices);
+        further.add(new AgentCall.FurtherLink(lent, ""));
+      } catch (IOException e) {
+        String failure =
+            "cannot listen at %s: %s".formatted(address.getHostAddress(), e.getMessage());
+        further.add(new AgentCall.FurtherLink(null, failure));
+      }
     }
-    RdmaOptions options = request.rdma();
-    if (options == null) {
-      return new AgentCall.Ports(node, replica, null);
-    }
-    FabricSelection device =
-        FabricSelection.choose(
-            options.request(FabricRequest.Wish.VERBS), address, SoftDeviceOptions.defaults());
-    device.requireLockedMemoryFor(request.hosts());
-    RdmaProbe probe = new RdmaProbe(device, replica + 1, node + 1, request.token());
-    rdma = probe;
-    return new AgentCall.Ports(node, replica, probe.lent());
+    return new AgentCall.Ports(node, replica, first, further);
   }
 
-  private int claim(InetAddress address, int first) {
-    PortClaim claim =
-        PortClaim.from(address, first)
-            .orElseThrow(
-                () ->
-                    new CommandException(
-                        "no free ports at %s from %d on: choose another --network"
-                            .formatted(address.getHostAddress(), first)));
-    claims.add(claim);
-    return claim.port();
+  private AgentCall.@Nullable LentToken open(
+      InetAddress address, String token, int node, int replica, @Nullable ProbedDevices devices)
+      throws IOException {
+    LinkProbe link = new LinkProbe(address, token);
+    links.add(link);
+    return link.listen(node, replica, devices == null ? null : devices.at(address));
+  }
+
+  private static List<InetAddress> parse(String first, List<String> further) throws IOException {
+    List<InetAddress> addresses = new ArrayList<>(List.of(InetAddress.getByName(first)));
+    for (String ip : further) {
+      addresses.add(InetAddress.getByName(ip));
+    }
+    return addresses;
+  }
+
+  /** Leaves out further addresses at which the host cannot listen at all. */
+  private int claim(List<InetAddress> addresses, int from) {
+    InetAddress first = addresses.get(0);
+    List<PortClaim> made =
+        PortClaim.from(
+            addresses.stream().filter(one -> one.equals(first) || Addresses.isFree(one, 0)).toList(),
+            from);
+    if (made.isEmpty()) {
+      throw new CommandException(
+          "no free ports at %s from %d on: choose another --network"
+              .formatted(first.getHostAddress(), from));
+    }
+    claims.addAll(made);
+    return made.get(0).port();
   }
 
   synchronized void dropClaims() {
@@ -78,70 +89,55 @@ final class PortProbe {
   /** For a replica on a member. The node's ports are left out, because it may be restarting. */
   synchronized String freeAddress(ClusterPlan.Member member) throws IOException {
     dropClaims(); // the processes that needed them have started
-    InetAddress address = InetAddress.getByName(member.ip());
-    int port = claim(address, Addresses.DEFAULT_PORT);
-    return ClusterPlan.socket(member.ip(), port == member.port() ? claim(address, port + 2) : port);
-  }
-
-  private static void answer(ServerSocket socket, String token) {
-    while (true) {
-      try (Socket peer = socket.accept()) {
-        peer.getOutputStream().write(token.getBytes(StandardCharsets.UTF_8));
-      } catch (IOException e) {
-        if (socket.isClosed()) { // other failures are reported by the peer
-          return;
-        }
-      }
-    }
+    List<InetAddress> addresses = parse(member.ip(), member.furtherIps());
+    int port = claim(addresses, Addresses.DEFAULT_PORT);
+    return ClusterPlan.socket(
+        member.ip(), port == member.port() ? claim(addresses, port + 2) : port);
   }
 
   /**
-   * @throws CommandException naming the first peer that does not answer
+   * Tries all links at once, so the time-outs of dead ones do not add up.
+   *
+   * @throws CommandException naming the first peer that does not answer on the first link
    */
-  void reach(AgentCall.Reach request) throws InterruptedException {
-    connect(request);
-    RdmaProbe probe = rdma;
-    if (probe != null) {
-      probe.reach(request.peers());
+  AgentCall.Reached reach(AgentCall.Reach request) throws InterruptedException {
+    List<LinkProbe> open = List.copyOf(links);
+    List<FutureTask<String>> attempts = new ArrayList<>();
+    for (int link = 0; link < open.size(); link++) {
+      LinkProbe probe = open.get(link);
+      List<AgentCall.Peer> peers = link == 0 ? request.peers() : request.further().get(link - 1);
+      FutureTask<String> attempt = new FutureTask<>(() -> failureOf(probe, peers));
+      attempts.add(attempt);
+      var unused = DaemonThreads.start(attempt, "link-probe");
     }
-  }
-
-  private static void connect(AgentCall.Reach request) {
-    byte[] token = request.token().getBytes(StandardCharsets.UTF_8);
-    for (AgentCall.Peer peer : request.peers()) {
-      try (Socket socket = new Socket()) {
-        socket.connect(new InetSocketAddress(peer.ip(), peer.port()), TIMEOUT_MILLIS);
-        socket.setSoTimeout(TIMEOUT_MILLIS);
-        if (!Arrays.equals(token, socket.getInputStream().readNBytes(token.length))) {
-          throw new IOException("another program answers");
-        }
-      } catch (IOException e) {
-        throw new CommandException(
-            "cannot reach %s at %s (%s): open the ports from %d on in the firewall, or choose another --network"
-                .formatted(
-                    peer.host(),
-                    ClusterPlan.socket(peer.ip(), peer.port()),
-                    e.getMessage(),
-                    Addresses.DEFAULT_PORT),
-            e);
+    List<String> failures = new ArrayList<>();
+    for (FutureTask<String> attempt : attempts) {
+      try {
+        failures.add(attempt.get()); // each step of a probe has a deadline
+      } catch (ExecutionException e) {
+        throw new IllegalStateException("the probe of a link has crashed", e.getCause());
       }
     }
+    if (!failures.get(0).isEmpty()) {
+      throw new CommandException(failures.get(0));
+    }
+    return new AgentCall.Reached(List.copyOf(failures.subList(1, failures.size())));
   }
 
-  /** A port is free only when the thread that accepts at it has noticed. */
+  private static String failureOf(LinkProbe link, List<AgentCall.Peer> peers)
+      throws InterruptedException {
+    try {
+      link.reach(peers);
+      return "";
+    } catch (CommandException e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+
   synchronized void release() throws IOException, InterruptedException {
-    RdmaProbe probe = rdma;
-    rdma = null;
-    if (probe != null) {
-      probe.close();
+    for (LinkProbe link : links) {
+      link.close();
     }
-    for (ServerSocket socket : sockets) {
-      socket.close();
-    }
-    for (Thread thread : threads) {
-      thread.join(TIMEOUT_MILLIS);
-    }
-    sockets.clear();
-    threads.clear();
+    links.clear();
   }
 }

@@ -40,6 +40,10 @@ public record RdmaOptions(Pinning pinning, @Nullable Integer trafficClass) {
    * @throws IllegalArgumentException if the traffic class is out of range
    */
   public FabricRequest request(FabricRequest.Wish wish) {
-    return new FabricRequest(wish, null, pinning, false, trafficClass, LaneOptions.ONE);
+    return request(wish, LaneOptions.ONE);
+  }
+
+  FabricRequest request(FabricRequest.Wish wish, LaneOptions lanes) {
+    return new FabricRequest(wish, null, pinning, false, trafficClass, lanes);
   }
 }

@@ -44,6 +44,11 @@ public final class SshHosts implements AutoCloseable {
     shell.run(SCRIPT, "up", shared, count).succeeded();
   }
 
+  /** Gives each host but login so many links in all. */
+  public void addLinks(int links) throws IOException, InterruptedException {
+    shell.run(SCRIPT, "links", shared, links).succeeded();
+  }
+
   /** With cgroups only if {@code -Dregionfs.slurm.cgroups=true} is given. */
   public void startSlurm() throws IOException, InterruptedException {
     startSlurm(Boolean.getBoolean("regionfs.slurm.cgroups"));
