@@ -64,6 +64,9 @@ timed() {
   awk -v begin="$begin" -v end="$EPOCHREALTIME" 'BEGIN { print end - begin }' >"$file"
 }
 
+# warm_memory MIB: before a timed row of scripts/bench.
+warm_memory() { python3 -B "$top/scripts/bench.d/free_memory.py" "$1"; }
+
 # Prints a command, then runs it: what the user sees is what happens.
 show() {
   printf '$ %s\n' "$*"

@@ -21,6 +21,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import free_memory
+
 numpy = importlib.import_module("numpy")  # the checker of types need not have it
 
 STEP, ROW, ROUND, ARRAY_MIB = sys.argv[1], sys.argv[2], int(sys.argv[3]), int(sys.argv[4])
@@ -42,7 +44,7 @@ def counters() -> list[float]:
     """Seconds, the bytes that the hosts have sent, and the daemons' processor seconds."""
     interfaces = [line.split() for pid in WITNESSES for line in Path(f"/proc/{pid}/net/dev").read_text().splitlines()]
     stats = [Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split() for pid in DAEMONS]
-    return [time.monotonic(), sum(int(words[9]) for words in interfaces if words[0] == "eth0:"),
+    return [time.monotonic(), sum(int(words[9]) for words in interfaces if words[0] in ("eth0:", "delay0:")),
             sum(int(words[11]) + int(words[12]) for words in stats) / os.sysconf("SC_CLK_TCK")]
 
 
@@ -238,6 +240,7 @@ def prepare(program: Program) -> None:
         earlier.unlink()
     for name, mib in program.files.items():
         create(name, mib)
+    free_memory.warm(2 * sum(program.files.values()))  # here, because 'run' has a memory limit
 
 
 def run(program: Program) -> None:

@@ -1,6 +1,7 @@
 """How the manual writes figures and tables."""
 
-from collections.abc import Sequence
+import statistics
+from collections.abc import Mapping, Sequence
 
 
 def number(value: float) -> str:
@@ -11,6 +12,14 @@ def number(value: float) -> str:
 
 def times(ratio: float) -> str:
     return f"{number(ratio)}×"
+
+
+def with_spread(values: Mapping[str, float], key: str) -> str:
+    return number(values[key]) + (f" ({values[f'{key}_spread']:.0%})" if f"{key}_spread" in values else "")
+
+
+def mean_and_worst(ratios: Sequence[float]) -> str:
+    return f"{statistics.geometric_mean(ratios):.1f}× (mean of {len(ratios)}; worst {times(min(ratios))})"
 
 
 def table(head: Sequence[str], lines: Sequence[Sequence[str]]) -> str:

@@ -12,6 +12,13 @@ service=(--meta-disk 2G) # the peers keep their names on a tmpfs, too
 
 host() { local i=$1; shift; "$here/cluster" exec "$i" -- "$@"; }
 
+# With this in LD_PRELOAD, a program has the cached reads of Linux 5.14 to 6.18.
+short_reads=${disk:?}/short_reads.so
+build_short_reads() { cc -O2 -Wall -shared -fPIC -o "$short_reads" "$here/bench.d/short_reads.c"; }
+
+# The value of LD_PRELOAD for a filesystem. Root's RegionFS raises the kernel's read-ahead, and gets large requests on any kernel.
+preload_for() { case $1 in regionfs | against | tmpfs | c) ;; *) echo "$short_reads" ;; esac; }
+
 # mount_of FILESYSTEM HOST
 mount_of() { if [ "$1" = regionfs ]; then "$here/cluster" mount-dir "$2"; else echo "$data/$1-$2"; fi; }
 
@@ -171,6 +178,7 @@ start_variant() {
 # start_users MIB: a cluster of an ordinary user for each release of Linux in $users.
 start_users() {
   local release
+  build_short_reads
   chmod 755 "$disk"
   chmod 1777 /dev/shm # of this namespace; Python keeps its semaphores there
   for release in ${users?}; do

@@ -18,7 +18,8 @@ from typing import Any
 import chart
 import memory_page
 import training_page
-from page_text import number, table, times
+import transfer_pages
+from page_text import mean_and_worst, number, table, times
 from rows import (
     ALWAYS_SHOWN, JOB_CLUSTERS, JOBS, NEVER_SHOWN, PEERS, SCALING, SCALING_HOSTS, SECTIONS, SEVERAL_HOSTS, USES, Figures,
     Section)
@@ -123,8 +124,9 @@ def load(file: Path) -> Parts:
         raise Refusal(f"{file} has too few rounds: measure again with --rounds {MIN_ROUNDS}")
     if "--jobs" in options:
         raise Refusal(f"{file} has only some jobs, but a mean must cover all: measure again without --jobs")
-    if "moosefs" not in options.get("--peers", "moosefs") and any(name.startswith("memory_") for name in figures):
-        raise Refusal(f"{file} has no figures of MooseFS for 'memory': measure again without --peers")
+    for part in "memory", "latency", "untuned":
+        if "moosefs" not in options.get("--peers", "moosefs") and any(name.startswith(f"{part}_") for name in figures):
+            raise Refusal(f"{file} has no figures of MooseFS for '{part}': measure again without --peers")
     parts: Parts = {}
     for name, values in figures.items():
         if name in NEVER_SHOWN or "_against" in name:
@@ -198,7 +200,7 @@ def mean_of_group(groups: Groups, member: str, ours: str) -> str:
         if not (ratio := row.over_peers(ours)):
             raise Refusal(f"{row.name} has no figure for {ours}, but a mean must cover all: measure again")
         ratios.append(ratio)
-    return f"{mean(ratios)} (mean of {len(ratios)}; worst {times(min(ratios))})"
+    return mean_and_worst(ratios)
 
 
 def headlines(figures: Figures, groups: Groups) -> str:
@@ -206,6 +208,7 @@ def headlines(figures: Figures, groups: Groups) -> str:
     return table(["Without root", "Compared with", "Speed"], [
         ["Eight hosts read model weights, over links of 100 Mbit/s", "each copies from one server",
          times(figures["scaling_weights_8"]["ratio"])],
+        *transfer_pages.headlines(figures),
         *memory_page.headline(figures),
         ["Programs on one host, such as `git` and SQLite", "the fastest of GlusterFS, MooseFS and sshfs",
          mean_of_group(groups, "programs_sed", USER)]])
@@ -305,7 +308,8 @@ def features(rows: Sequence[Row]) -> list[str]:
     by_note: dict[str, list[list[str]]] = {"": []}
     for row in rows:
         has_table = "peer" in row.values or (
-            row.name.startswith(("uses_", "training_", "memory_")) and not row.name.endswith("_beside_c"))
+            row.name.startswith(("uses_", "training_", "memory_", *transfer_pages.PREFIXES))
+            and not row.name.endswith("_beside_c"))
         if not has_table and (row.missed or row.name in ALWAYS_SHOWN):
             by_note.setdefault(section_of(row.name).note, []).append([row.label, row.result()])
     tables = [f"{note}\n\n{table(['Measurement', 'Result'], lines)}".lstrip() for note, lines in by_note.items() if lines]
@@ -320,12 +324,15 @@ def origins(parts: Parts) -> str:
 
 
 def overview(figures: Figures, groups: Groups) -> str:
-    return "\n\n".join([summary(groups), *training_page.section(figures), *memory_page.section(figures), *alternatives(figures)])
+    return "\n\n".join([
+        summary(groups), *training_page.section(figures), *transfer_pages.latency(figures), *transfer_pages.untuned(figures),
+        *memory_page.section(figures), *alternatives(figures)])
 
 
 def details(figures: Figures, rows: Sequence[Row], runs: str) -> str:
     return "\n\n".join([
         *training_page.details(figures), *uses(figures), *jobs(rows), *programs(rows), *features(rows),
+        *transfer_pages.round_trips(figures), *transfer_pages.ceilings(figures),
         "## Runs", "The figures come from these runs of `scripts/bench`:", runs])
 
 

@@ -12,7 +12,8 @@ from pathlib import Path
 
 import jobs_report
 import training_report
-from rows import MEMORY, PEERS, SCALING, SCALING_HOSTS, USES, WITHOUT_TARGET, WORKLOADS
+import transfer_report
+from rows import DELAYS, MEMORY, PEERS, SCALING, SCALING_HOSTS, USES, WITHOUT_TARGET, WORKLOADS, memory_row
 
 out, rounds, election, target = sys.argv[1], int(sys.argv[2]), float(sys.argv[3]), sys.argv[4]
 figures = {}
@@ -324,15 +325,15 @@ def arrays() -> None:
     figures.update({f"arrays_{key}": {"ms": median} for key, median in medians.items()})
 
 
-def memory(row: str) -> None:
+def memory(row: str, delay: int) -> None:
     def cost(filesystem: str, key: str) -> Median:
-        return median_of(lambda r: json.loads(Path(path(f"memory/{row}.{filesystem}.{r}")).read_text().splitlines()[1])[key])
+        return median_of(lambda r: json.loads(Path(path(f"memory-{delay}/{row}.{filesystem}.{r}")).read_text().splitlines()[1])[key])
 
-    ran = [name for name in ("regionfs", "moosefs", "against") if there(f"memory/{row}.{name}.{rounds}")]
+    ran = [name for name in ("regionfs", "moosefs", "against") if there(f"memory-{delay}/{row}.{name}.{rounds}")]
     costs = {f"{name}_{key}": cost(name, key) for key in ("s", "wire_ratio", "daemons_s") for name in ran}
     speed = {"ratio": costs["moosefs_s"] / costs["regionfs_s"], "at_least": 1.5} if "moosefs" in ran else {"ratio": None}
-    figures[f"memory_{row}"] = {**speed, **costs, "tmpfs_s": cost("tmpfs", "s")}
-    if row.startswith("mapreduce"):
+    figures[memory_row(row, delay)] = {**speed, **costs, "tmpfs_s": cost("tmpfs", "s")}
+    if row.startswith("mapreduce") and not delay:
         figures[f"memory_{row}_wire"] = {"ratio": costs["regionfs_wire_ratio"], "at_most": 2.2}
 
 
@@ -656,9 +657,11 @@ if there("samples.done"):
     samples()
 if there("arrays"):
     arrays()
-for name in MEMORY:
-    if os.path.exists(path(f"memory/{name}.done")):
-        memory(name)
+for microseconds in DELAYS:
+    for name in MEMORY:
+        if os.path.exists(path(f"memory-{microseconds}/{name}.done")):
+            memory(name, microseconds)
+figures.update(transfer_report.report(Path(out), median_of))
 if there("mapping.scan"):
     mapping()
 if there("transport.done"):

@@ -65,6 +65,51 @@ MEMORY = {
     "mapreduce_one_file": "the same, with the input in the file of the tables",
     "mapreduce_locked": "the same, with a lock instead of a new mapping"}
 
+# The microseconds that 'latency' and 'memory' add to a round trip.
+DELAYS = (0, 100, 500)
+
+
+def memory_row(program: str, delay: int) -> str:
+    return f"memory_{program}_{delay}us" if delay else f"memory_{program}"
+
+
+LATENCY = {
+    "read_4k": "`read` of 4 KiB",
+    "read_1m": "`read` of 1 MiB",
+    "scan": "scan a mapping",
+    "write_128k": "`write` of 128 KiB",
+    "write_1m": "`write` of 1 MiB"}
+
+UNTUNED = {
+    "cp": "`cp -r` to `/dev/shm`",
+    "tar": "`tar -c`",
+    "sha256sum": "`sha256sum`",
+    "numpy": "`numpy.load`",
+    "safetensors": "`load_file` of safetensors",
+    "streams": "Java's `Files.newInputStream`, on RegionFS by the library"}
+UNTUNED_KINDS = {"large": "one large", "small": "300 of 110 KB"}
+
+ROUND_TRIPS = {
+    f"{kind}_{block}": f"{kind} of {size}" for kind in ("read", "write") for block, size in (("128k", "128 KiB"), ("1m", "1 MiB"))}
+
+
+@dataclass(frozen=True)
+class Ceiling:
+    label: str
+    unit: str
+    at_least: int | None = None
+
+
+# A link of 100 Gbit/s carries 12,500 MB/s.
+CEILINGS = {
+    "read": Ceiling("eight programs read one other host's files", "MB_per_s", 12_500),
+    "write": Ceiling("eight programs write one other host's files", "MB_per_s", 12_500),
+    "weights": Ceiling("two hosts prefetch a sealed file", "MB_per_s", 12_500),
+    "persist": Ceiling("`persist` of one large file", "MB_per_s", 6_000),
+    "restore": Ceiling("`load` of that file", "MB_per_s", 9_200),
+    "first_load": Ceiling("eight programs load a data set into a cache", "per_s"),
+    "loaded": Ceiling("eight programs of another host read it there", "per_s", 100_000)}
+
 JOB_CLUSTERS = {
     "two": "2 hosts", "disk": "2 hosts, 3 metadata replicas on a disk", "eight": "8 hosts",
     "two_c2": "2 hosts, C2", "eight_c2": "8 hosts, C2"}
@@ -201,6 +246,12 @@ SECTIONS = (
     Section("arrays", "Shared arrays", ARRAYS),
     *(Section(f"memory_{row}", "Remote memory", {f"memory_{row}": label, f"memory_{row}_wire": label})
       for row, label in MEMORY.items()),
+    *(Section(f"memory_{row}_{delay}us", "Remote memory", {memory_row(row, delay): label})
+      for delay in DELAYS if delay for row, label in MEMORY.items()),
+    *(Section(f"latency_{delay}", "Transfers with latency", {f"latency_{row}_{delay}us": label for row, label in LATENCY.items()})
+      for delay in DELAYS),
+    Section("round-trips", "Requests of a large host", {f"round_trips_{row}": label for row, label in ROUND_TRIPS.items()}),
+    *(Section(f"ceilings_{row}", "Ceilings", {f"ceilings_{row}": ceiling.label}) for row, ceiling in CEILINGS.items()),
     Section("mapping", "Local files and mappings", {
         **{f"home_{kind}_{block}": f"{text.format(size)}, rate vs. tmpfs with huge pages"
            for kind, text in (("read", "local `pread` of {}"), ("write", "local `pwrite` of {}"),

@@ -12,6 +12,8 @@ import sys
 import time
 from pathlib import Path
 
+import free_memory
+
 regionfs, sender, mib, directory = sys.argv[1], (sys.argv[2], 7999), int(sys.argv[3]), Path(sys.argv[4])
 weights = directory / "weights"
 block = memoryview(bytearray(os.urandom(1 << 20)))
@@ -64,14 +66,8 @@ def used_mib() -> float:
     return (int(fields["Cached:"]) + int(fields["AnonPages:"])) / 1024
 
 
-def touch_free_memory() -> None:
-    """A virtual machine may have returned it to its host. Its first use then costs up to three times as much as the next."""
-    mmap.mmap(-1, 3 * mib << 20, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
-
-
 steps = {step.__name__: step for step in (write, read, prefetch, send, receive, touch, epoch)}
-if sys.argv[5] in ("write", "read", "prefetch", "receive", "touch"):
-    touch_free_memory()
+free_memory.warm(3 * mib)
 before, start = used_mib(), time.perf_counter()
 for name in sys.argv[5:]:
     steps[name]()

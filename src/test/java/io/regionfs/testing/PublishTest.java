@@ -164,6 +164,38 @@ class PublishTest {
   }
 
   @Test
+  void rowsWithLatencyHaveTheirTablesAndCeilingsAreCalledBounds() throws Exception {
+    StringBuilder rows = new StringBuilder();
+    for (String row : List.of("read_4k", "read_1m", "scan", "write_128k", "write_1m")) {
+      for (int delay : List.of(0, 100, 500)) {
+        int rate = row.startsWith("write") ? 200 : 800;
+        rows.append(
+            "\"latency_%s_%dus\": {\"ratio\": %s, \"regionfs_MB_per_s\": %d, \"moosefs_MB_per_s\": 400},"
+                .formatted(row, delay, rate / 400.0, rate));
+      }
+    }
+    rows.append(
+        """
+        "memory_scan_500us": {"ratio": 7.5, "regionfs_s": 2, "moosefs_s": 15},
+        "untuned_tar_small": {"ratio": 0.5, "regionfs_s": 4, "moosefs_s": 2, "tmpfs_s": 1},
+        "round_trips_read_1m": {"ratio": 1.5, "at_most": 1.2, "p50_us": 1500, "small_host_p50_us": 1000},
+        "ceilings_read": {"MB_per_s": 4400, "at_least": 12500, "thread": "host 1: link", "thread_share": 0.25}
+        """);
+    assertThat(publish(figures("abc1234", rows.toString())).exit()).isZero();
+
+    assertThat(read(PAGE))
+        .contains("| scan a mapping | 500 µs | 800 | 400 | 2× |", "| 7.5× |")
+        .contains("| `tar -c` | 300 of 110 KB | 4 | 2 | 0.5× | 1 |");
+    assertThat(read(DETAILS))
+        .contains("| read of 1 MiB | 1,500 | 1,000 | 1.5× |")
+        .containsOnlyOnce("eight programs read one other host's files")
+        .containsSubsequence("upper bounds", "| 4,400 | MB/s | `host 1: link` | 25% |");
+    assertThat(read(README))
+        .contains("0, 100, 500 µs of latency | MooseFS | 2.0× (mean of 9; worst 2×) |")
+        .contains("| MooseFS | 0.5× (mean of 6; worst 0.5×) |");
+  }
+
+  @Test
   void aRunReplacesOnlyItsPartsAndMayHaveNewOnes() throws Exception {
     publish(figures("abc1234", COMPARED));
     assertThat(publish(figures("def5678", UNKNOWN_PART)).exit()).isZero();

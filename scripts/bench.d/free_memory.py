@@ -1,0 +1,15 @@
+"""Warms the machine's free memory before a timed row: free_memory.py MIB
+
+A virtual machine may give free pages back to its host after two seconds. Their first touch then costs up to 2 s for a GiB, which
+would count for whichever filesystem happens to get them.
+"""
+import mmap
+import sys
+
+
+def warm(mib: int) -> None:
+    mmap.mmap(-1, mib << 20, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
+
+
+if __name__ == "__main__":
+    warm(int(sys.argv[1]))

@@ -1,0 +1,66 @@
+"""The manual's tables and the README's lines of 'scripts/bench latency', 'untuned', 'round-trips' and 'ceilings'."""
+
+from typing import Any
+
+from page_text import mean_and_worst, number, table, times, with_spread
+from rows import CEILINGS, DELAYS, LATENCY, ROUND_TRIPS, UNTUNED, UNTUNED_KINDS, Figures
+
+# The rows of these parts are in no other table.
+PREFIXES = ("latency_", "untuned_", "round_trips_", "ceilings_")
+
+
+def compared(values: dict[str, Any], unit: str) -> list[str]:
+    return [with_spread(values, f"regionfs_{unit}"), with_spread(values, f"moosefs_{unit}"), times(values["ratio"])]
+
+
+def latency(figures: Figures) -> list[str]:
+    lines = [
+        [label, f"{delay} µs", *compared(figures[name], "MB_per_s")]
+        for row, label in LATENCY.items() for delay in DELAYS if (name := f"latency_{row}_{delay}us") in figures]
+    note = (
+        "An ordinary user of Linux 6.8 reads and writes another host's file in sequence, with a cold cache. "
+        "The [latency](benchmarks.md#latency-and-older-kernels) is added to each round trip.")
+    head = ["Program", "Latency", "RegionFS, MB/s", "MooseFS, MB/s", "Speed-up"]
+    return ["## Transfers with latency", note, table(head, lines)] if lines else []
+
+
+def untuned(figures: Figures) -> list[str]:
+    lines = [
+        [label, files, *compared(figures[name], "s"), number(figures[name]["tmpfs_s"])]
+        for program, label in UNTUNED.items() for kind, files in UNTUNED_KINDS.items()
+        if (name := f"untuned_{program}_{kind}") in figures]
+    note = "The same user's programs read another host's files for the first time, with their defaults and 100 µs of latency."
+    head = ["Program", "Files", "RegionFS, s", "MooseFS, s", "Speed-up", "`/dev/shm`, s"]
+    return ["## Common programs with latency", note, table(head, lines)] if lines else []
+
+
+def round_trips(figures: Figures) -> list[str]:
+    lines = [
+        [label, number(figures[name]["p50_us"]), number(figures[name]["small_host_p50_us"]), times(figures[name]["ratio"])]
+        for row, label in ROUND_TRIPS.items() if (name := f"round_trips_{row}") in figures]
+    note = "The median time of one request with `O_DIRECT` and 500 µs of latency. One more round trip would add at least 500 µs."
+    head = ["Request", "Sized for 64 processors, µs", "Sized for two, µs", "Ratio"]
+    return ["## Requests of a large host", note, table(head, lines)] if lines else []
+
+
+def ceilings(figures: Figures) -> list[str]:
+    lines = [
+        [ceiling.label, with_spread(figures[name], ceiling.unit), "MB/s" if ceiling.unit == "MB_per_s" else "files/s",
+         f"`{figures[name]['thread']}`", f"{figures[name]['thread_share']:.0%}"]
+        for row, ceiling in CEILINGS.items() if (name := f"ceilings_{row}") in figures]
+    note = (
+        "**These are upper bounds, not rates that were reached.** They are [computed](#the-ceilings) from the processor time of "
+        "the busiest thread whose work no other can take, on nodes that are sized for 64 processors.")
+    head = ["Flow", "Bound", "Unit", "Thread", "Its share of RegionFS's processor time"]
+    return ["## Ceilings of a large host", note, table(head, lines)] if lines else []
+
+
+def headlines(figures: Figures) -> list[list[str]]:
+    lines = []
+    for title, rows in ("Read", ("read_4k", "read_1m", "scan")), ("Write", ("write_128k", "write_1m")):
+        delays = [delay for delay in DELAYS if f"latency_{rows[0]}_{delay}us" in figures]
+        ratios = [figures[f"latency_{row}_{delay}us"]["ratio"] for row in rows for delay in delays]
+        if ratios:
+            label = f"{title} another host's file in sequence, with {', '.join(map(str, delays))} µs of latency"
+            lines.append([label, "MooseFS", mean_and_worst(ratios)])
+    return lines
