@@ -17,6 +17,7 @@ import java.util.zip.CheckedOutputStream;
  *
  * <p>Arguments: the URI of a cluster or of a local directory, and the directory below it.
  */
+@SuppressWarnings("DefaultPackage") // a script, outside the build
 final class Streams {
   private Streams() {}
 

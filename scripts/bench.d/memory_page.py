@@ -3,6 +3,8 @@
 from page_text import mean_and_worst, number, table, times, with_spread
 from rows import DELAYS, MEMORY, Figures, memory_row
 
+HEADLINE = "Programs that use other hosts' memory under a memory limit"
+
 
 def measured(figures: Figures, delay: int) -> Figures:
     return {row: figures[name] for row in MEMORY if (name := memory_row(row, delay)) in figures}
@@ -37,6 +39,5 @@ def headline(figures: Figures) -> list[list[str]]:
         rows = measured(figures, delay)
         ratios = [values["ratio"] for values in rows.values() if values["ratio"]]
         if ratios and rows.keys() == measured(figures, 0).keys():
-            label = f"The same with {delay} µs of latency" if delay else "Programs that use other hosts' memory under a memory limit"
-            lines.append([label, "MooseFS", mean_and_worst(ratios)])
+            lines.append([f"The same with {delay} µs of latency" if delay else HEADLINE, "MooseFS", mean_and_worst(ratios)])
     return lines

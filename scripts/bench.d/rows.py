@@ -90,7 +90,8 @@ UNTUNED = {
 UNTUNED_KINDS = {"large": "one large", "small": "300 of 110 KB"}
 
 ROUND_TRIPS = {
-    f"{kind}_{block}": f"{kind} of {size}" for kind in ("read", "write") for block, size in (("128k", "128 KiB"), ("1m", "1 MiB"))}
+    f"{kind}_{block}": f"{kind} of {size}"
+    for kind in ("read", "write") for block, size in (("128k", "128 KiB"), ("1m", "1 MiB"))}
 
 
 @dataclass(frozen=True)

@@ -46,7 +46,8 @@ def java_below(pid: int) -> list[int]:
     """The first JVMs among a process and its descendants."""
     if text_of(Path(f"/proc/{pid}/comm")) == "java\n":
         return [pid]
-    return [found for thread in threads_of(pid) for child in text_of(thread / "children").split() for found in java_below(int(child))]
+    children = (int(child) for thread in threads_of(pid) for child in text_of(thread / "children").split())
+    return [found for child in children for found in java_below(child)]
 
 
 def since(before: Times, now: Times) -> Times:

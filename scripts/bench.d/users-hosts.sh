@@ -1,6 +1,6 @@
 # For the parts 'latency' and 'untuned' of scripts/bench: an ordinary user's two hosts, with RegionFS and MooseFS. Sourced, never run.
 # shellcheck shell=bash
-: "${here:?}" "${disk:?}" "${against?}" # from the part, and from scripts/bench
+: "${here:?}" "${disk:?}" "${against?}" "${as_untraced_user:?}" # from the part, scripts/bench and lib.sh
 # shellcheck source=scripts/bench.d/peers.sh
 . "$here/bench.d/peers.sh"
 

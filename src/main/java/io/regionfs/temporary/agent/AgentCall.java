@@ -296,10 +296,12 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * @param rdma how it opens its RDMA device for an {@link RdmaProbe}; null: not at all
    * @param hosts for how many hosts its locked memory has to suffice
    */
-  public record Listen(String ip, List<String> furtherIps, String token, @Nullable RdmaOptions rdma, int hosts) {}
+  public record Listen(
+      String ip, List<String> furtherIps, String token, @Nullable RdmaOptions rdma, int hosts) {}
 
   /** The first ports of two free pairs. */
-  public record Ports(int node, int replica, @Nullable LentToken token, List<FurtherLink> further) {}
+  public record Ports(
+      int node, int replica, @Nullable LentToken token, List<FurtherLink> further) {}
 
   /**
    * The answer for one of {@link Listen#furtherIps}.

@@ -76,7 +76,8 @@ public record ClusterPlan(
    * @param host as the user has named it
    * @param furtherIps those of its other links, in the same order on all hosts
    */
-  public record Member(String host, String ip, List<String> furtherIps, int port, MountSettings settings) {}
+  public record Member(
+      String host, String ip, List<String> furtherIps, int port, MountSettings settings) {}
 
   /** The options of {@code mount} that the user chooses. */
   public record MountSettings(

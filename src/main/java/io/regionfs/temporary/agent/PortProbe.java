@@ -70,7 +70,9 @@ final class PortProbe {
     InetAddress first = addresses.get(0);
     List<PortClaim> made =
         PortClaim.from(
-            addresses.stream().filter(one -> one.equals(first) || Addresses.isFree(one, 0)).toList(),
+            addresses.stream()
+                .filter(one -> one.equals(first) || Addresses.isFree(one, 0))
+                .toList(),
             from);
     if (made.isEmpty()) {
       throw new CommandException(
