@@ -188,7 +188,7 @@ public final class ClusterFileSystemProvider extends FileSystemProvider {
     if (wanted.contains(StandardOpenOption.WRITE) || wanted.contains(StandardOpenOption.APPEND)) {
       throw new UnsupportedOperationException("an input stream cannot write");
     }
-    return Channels.newInputStream(open(path, wanted, false));
+    return new BulkInputStream(Channels.newInputStream(open(path, wanted, false)));
   }
 
   @Override
