@@ -86,7 +86,7 @@ UNTUNED = {
     "sha256sum": "`sha256sum`",
     "numpy": "`numpy.load`",
     "safetensors": "`load_file` of safetensors",
-    "streams": "Java's `Files.newInputStream`, on RegionFS by the library"}
+    "streams": "`transferTo` of a Java stream, on RegionFS by the library"}
 UNTUNED_KINDS = {"large": "one large", "small": "300 of 110 KB"}
 
 ROUND_TRIPS = {
