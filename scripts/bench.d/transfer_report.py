@@ -54,7 +54,7 @@ def ceiling(row: str, rounds: list[dict[str, Any]], median_of: MedianOf) -> dict
     middle = sorted(rounds, key=lambda one: float(one["rate"]))[len(rounds) // 2]
     unit, target = CEILINGS[row].unit, CEILINGS[row].at_least
     return {
-        unit: median_of(lambda number: rounds[number - 1]["rate"]), **({"at_least": target} if target else {}),
+        unit: median_of(lambda number: float(rounds[number - 1]["rate"])), **({"at_least": target} if target else {}),
         "thread": middle["thread"], "thread_share": middle["share"]}
 
 
