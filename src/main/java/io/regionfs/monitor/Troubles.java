@@ -28,6 +28,24 @@ public record Troubles(Deployment deployment) {
   /** Writes fail when the rest is used up. */
   private static final double NEARLY_FULL = 0.95;
 
+  private static final String LOST_STORES =
+      "stores into mappings were refused, or may have been lost with a host, in ";
+
+  public static boolean isAboutLostStores(Trouble trouble) {
+    return trouble.text().startsWith(LOST_STORES);
+  }
+
+  /**
+   * @param directory from the root of a mount
+   */
+  public static boolean isAboutPersisting(Trouble trouble, String directory) {
+    return trouble.text().startsWith(notPersisting(directory));
+  }
+
+  private static String notPersisting(String directory) {
+    return "does not persist " + directory + " to ";
+  }
+
   /**
    * @param files null if the metadata service has not counted them
    * @param metadata the report on the metadata service
@@ -75,7 +93,7 @@ public record Troubles(Deployment deployment) {
     String some = paths.size() < files.getCount() ? ", such as " : ": ";
     return Trouble.of(
         "",
-        "stores into mappings were refused, or may have been lost with a host, in "
+        LOST_STORES
             + Counts.files(files.getCount())
             + (paths.isEmpty() ? "" : some + String.join(", ", paths)),
         Remedy.of(
@@ -138,8 +156,7 @@ public record Troubles(Deployment deployment) {
             : "the changes since generation " + directory.getGeneration();
     return Trouble.of(
         host,
-        "does not persist %s to %s: %s"
-            .formatted(directory.getPath(), directory.getTarget(), directory.getFailure()),
+        notPersisting(directory.getPath()) + directory.getTarget() + ": " + directory.getFailure(),
         Remedy.of("fix this before the cluster ends, or " + loss + " are lost"));
   }
 

@@ -1,6 +1,7 @@
 package io.regionfs.temporary;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.model.Sizes;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
@@ -22,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /** The agents of a command. A step calls many of them at once, and waits. For one thread. */
 public final class Agents implements AutoCloseable {
@@ -80,6 +82,17 @@ public final class Agents implements AutoCloseable {
   /** Reports the hosts that fall silent or lose their connection while the condition holds. */
   public void watchHosts(BooleanSupplier wanted) {
     new HostWatch(links, launcher, reporter, wanted).start();
+  }
+
+  /**
+   * @param wanted false for the troubles that the caller reports itself
+   * @param say for any thread
+   */
+  public TroubleWatch watchTroubles(Predicate<NodeStatus.Trouble> wanted, Consumer<String> say) {
+    TroubleLines lines = new TroubleLines(reporter.saidOfHosts());
+    TroubleWatch watch = new TroubleWatch(links.values(), lines, wanted, say);
+    watch.start();
+    return watch;
   }
 
   /** See {@link ServiceWatch#start}. */

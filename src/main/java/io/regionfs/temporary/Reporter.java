@@ -5,9 +5,11 @@ import io.regionfs.posix.processes.Processes;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -23,6 +25,7 @@ public final class Reporter {
   private final PrintWriter err;
   private final String prefix;
   private final boolean terminal = Processes.isErrorTerminal();
+  private final Set<String> saidOfHosts = new HashSet<>();
   private boolean shown;
   private long next;
 
@@ -39,7 +42,13 @@ public final class Reporter {
 
   /** Says each text once, after the hosts that have it. Empty texts are left out. */
   public void say(Map<String, String> byHost) {
+    saidOfHosts.addAll(byHost.values());
     lines(byHost).forEach(this::say);
+  }
+
+  /** The texts of {@link #say(Map)} so far. */
+  List<String> saidOfHosts() {
+    return List.copyOf(saidOfHosts);
   }
 
   static List<String> lines(Map<String, String> byHost) {

@@ -7,6 +7,7 @@ import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.model.UserInput;
+import io.regionfs.monitor.Troubles;
 import io.regionfs.posix.processes.Inheritance;
 import io.regionfs.temporary.Agents;
 import io.regionfs.temporary.ClusterRequest;
@@ -19,6 +20,7 @@ import io.regionfs.temporary.ServiceWatch;
 import io.regionfs.temporary.StageOut;
 import io.regionfs.temporary.Startup;
 import io.regionfs.temporary.Survey;
+import io.regionfs.temporary.TroubleWatch;
 import io.regionfs.temporary.agent.Agent;
 import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.temporary.agent.ClusterPlan;
@@ -237,8 +239,10 @@ public final class RunCommand implements Callable<Integer> {
           jobEnd.onLoss();
         };
     ServiceWatch service = agents.watchService(cluster.plan(), onLoss);
-    try (service) {
-      int exitCode = runAndSave(process, jobEnd, cluster, agents, persisted, caches, service);
+    try (service;
+        TroubleWatch troubles = watchTroubles(cluster.plan(), agents, persisted)) {
+      int exitCode =
+          runAndSave(process, jobEnd, cluster, agents, persisted, caches, service, troubles);
       if (exitCode != LOST) {
         return exitCode;
       }
@@ -253,6 +257,19 @@ public final class RunCommand implements Callable<Integer> {
     return ExitCodes.FAILED;
   }
 
+  /** The passes report their own failures, and {@link LastSave} names the lost stores. */
+  private TroubleWatch watchTroubles(
+      ClusterPlan plan, Agents agents, PersistedDirectories persisted) {
+    Path mountPoint = Path.of(plan.mountPoint());
+    List<String> own =
+        persisted.paths().stream().map(path -> "/" + mountPoint.relativize(path)).toList();
+    return agents.watchTroubles(
+        trouble ->
+            !Troubles.isAboutLostStores(trouble)
+                && own.stream().noneMatch(path -> Troubles.isAboutPersisting(trouble, path)),
+        this::say);
+  }
+
   /** Returns the exit code, or {@link #LOST}. */
   private int runAndSave(
       CommandProcess process,
@@ -261,7 +278,8 @@ public final class RunCommand implements Callable<Integer> {
       Agents agents,
       PersistedDirectories persisted,
       JobCaches caches,
-      ServiceWatch service)
+      ServiceWatch service,
+      TroubleWatch troubles)
       throws IOException, InterruptedException {
     ClusterPlan plan = cluster.plan();
     AtomicBoolean running = new AtomicBoolean(true);
@@ -280,7 +298,7 @@ public final class RunCommand implements Callable<Integer> {
     if (service.isLost()) {
       return LOST;
     }
-    summary.onCommandEnded();
+    summary.onCommandEnded(troubles.finish());
     persisted.onCommandEnded(
         jobEnd.ask(RunEnd::wasKilled) ? PersistedDirectories.KILLED : exitCode,
         jobEnd.signalled(),

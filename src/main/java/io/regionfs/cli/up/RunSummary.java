@@ -50,8 +50,12 @@ final class RunSummary {
     startedNanos = System.nanoTime();
   }
 
-  /** Returns at once. */
-  void onCommandEnded() {
+  /**
+   * Returns at once.
+   *
+   * @param troubles completes soon, when the last ones are said. They need the mounts too
+   */
+  void onCommandEnded(CompletableFuture<Void> troubles) {
     endedNanos = System.nanoTime();
     caches =
         CompletableFuture.supplyAsync(this::askNode, task -> DaemonThreads.start(task, "summary"))
@@ -59,7 +63,8 @@ final class RunSummary {
             .completeOnTimeout(
                 unknown("this host's node has not answered in time"),
                 PATIENCE.toMillis(),
-                TimeUnit.MILLISECONDS);
+                TimeUnit.MILLISECONDS)
+            .thenCombine(troubles, (lines, said) -> lines);
   }
 
   /** To be called before the mounts end. */

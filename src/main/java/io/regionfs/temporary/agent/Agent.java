@@ -136,6 +136,7 @@ public final class Agent {
           }
         });
     answer(AgentCall.WARNED, none -> new AgentCall.Warned(shareEnd.wasWarned()));
+    answer(AgentCall.TROUBLES, none -> new AgentCall.Troubles(share().processes().troubles()));
     answer(AgentCall.COUNT, none -> mount().count());
     perform(AgentCall.REMOVE, none -> share().removeAndAwaitGuards());
     answerReplicaCalls();

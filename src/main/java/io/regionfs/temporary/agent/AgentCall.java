@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.Json;
+import io.regionfs.admin.NodeStatus;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -183,6 +184,10 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Empty, Warned> WARNED =
       new AgentCall<>("warned", Empty.class, Warned.class, SHORT);
 
+  /** What {@code status} calls trouble, of the whole cluster. */
+  public static final AgentCall<Empty, Troubles> TROUBLES =
+      new AgentCall<>("troubles", Empty.class, Troubles.class, Duration.ofSeconds(20));
+
   /** See {@link JobChanges}. */
   public static final AgentCall<Copy, Selected> SELECT =
       new AgentCall<>("select", Copy.class, Selected.class, LONG);
@@ -245,6 +250,9 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
 
   /** The reply to a question. */
   public record Answer(boolean yes) {}
+
+  /** The reply to {@link #TROUBLES}. */
+  public record Troubles(List<NodeStatus.Trouble> troubles) {}
 
   /** A path or a line. */
   public record Text(String text) {}

@@ -5,6 +5,7 @@ import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.HostMessages;
 import io.regionfs.admin.Json;
 import io.regionfs.admin.MoveMessages;
+import io.regionfs.admin.NodeStatus;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.Launch;
 import io.regionfs.daemon.state.Directories;
@@ -277,6 +278,14 @@ final class HostProcesses {
             .map(HostMessages.Host::name)
             .toList();
     return hosts.stream().filter(other -> names.contains(ClusterPlan.nameOf(other))).toList();
+  }
+
+  List<NodeStatus.Trouble> troubles() {
+    return entry()
+        .orElseThrow(() -> new CommandException("this host has no node"))
+        .control()
+        .ask(ControlCommand.STATUS)
+        .trouble();
   }
 
   void takeNoFiles() {
