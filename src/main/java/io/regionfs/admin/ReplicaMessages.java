@@ -34,6 +34,15 @@ public final class ReplicaMessages {
   /**
    * @param bytes that the host has, or has freed
    * @param error why a finished file has failed; empty: it has not
+   * @param diskBytes that the disk caches of the cluster have
+   * @param onlyOnDisks whether no host has memory for the whole file
    */
-  public record Outcome(boolean finished, long bytes, String error) implements Json.Tuple {}
+  public record Outcome(
+      boolean finished, long bytes, String error, long diskBytes, boolean onlyOnDisks)
+      implements Json.Tuple {
+    /** Without disks. */
+    public Outcome(boolean finished, long bytes, String error) {
+      this(finished, bytes, error, 0, false);
+    }
+  }
 }

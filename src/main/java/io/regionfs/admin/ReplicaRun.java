@@ -6,7 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.function.LongConsumer;
+import java.util.function.Consumer;
 
 /** Has hosts fetch or evict the cached replicas of files. Each host goes on at its own pace. */
 public final class ReplicaRun {
@@ -41,9 +41,24 @@ public final class ReplicaRun {
    * The files and bytes that a host has got, or has freed.
    *
    * @param filesElsewhere of a cache, which other hosts have loaded because this one has no room
+   * @param diskFiles that the disk caches of the cluster have, with {@code diskBytes}
+   * @param filesOnlyOnDisks those of them for which no host has memory
    */
   public record Result(
-      String host, long files, long bytes, long filesElsewhere, List<Failure> failures) {}
+      String host,
+      long files,
+      long bytes,
+      long filesElsewhere,
+      long diskFiles,
+      long diskBytes,
+      long filesOnlyOnDisks,
+      List<Failure> failures) {}
+
+  /**
+   * @param memoryBytes of all hosts together
+   * @param diskBytes that the disk caches of the cluster have
+   */
+  public record Progress(long memoryBytes, long diskBytes) {}
 
   public ReplicaRun(
       ControlClient node,
@@ -59,9 +74,9 @@ public final class ReplicaRun {
   /**
    * Returns when all files are finished at all hosts.
    *
-   * @param progress gets the bytes so far of all hosts together, at least twice a second
+   * @param progress gets the bytes so far, at least twice a second
    */
-  public List<Result> run(LongConsumer progress) {
+  public List<Result> run(Consumer<Progress> progress) {
     for (List<Host> busy = busy(); !busy.isEmpty(); busy = busy()) {
       var request = new ReplicaMessages.Request(ticket, busy.stream().map(Host::request).toList());
       List<ReplicaMessages.Report> reports = node.ask(command, request).hosts();
@@ -69,9 +84,14 @@ public final class ReplicaRun {
         busy.get(i).take(reports.get(i));
       }
       progress.accept(
-          hosts.stream()
-              .mapToLong(host -> host.bytes + host.partialBytes + host.elsewhereBytes)
-              .sum());
+          new Progress(
+              hosts.stream()
+                  .mapToLong(host -> host.bytes + host.partialBytes + host.elsewhereBytes)
+                  .sum(),
+              hosts.stream()
+                  .mapToLong(host -> host.diskBytes + host.partialDiskBytes)
+                  .max()
+                  .orElse(0)));
     }
     return hosts.stream().map(Host::result).toList();
   }
@@ -98,6 +118,10 @@ public final class ReplicaRun {
     private long partialBytes;
     private long elsewhere;
     private long elsewhereBytes;
+    private long diskFiles;
+    private long diskBytes;
+    private long partialDiskBytes;
+    private long onlyOnDisks;
 
     Host(HostMessages.Host host) {
       this.host = host;
@@ -123,6 +147,7 @@ public final class ReplicaRun {
       List<File> answered = asked;
       asked = new ArrayList<>();
       partialBytes = 0;
+      partialDiskBytes = 0;
       if (report.error().isEmpty()) {
         for (int i = 0; i < answered.size(); i++) {
           take(answered.get(i), report.files().get(i));
@@ -139,9 +164,16 @@ public final class ReplicaRun {
 
     private void take(File file, ReplicaMessages.Outcome outcome) {
       boolean prefetches = command.equals(ControlCommand.PREFETCH);
+      if (outcome.finished() && outcome.diskBytes() > 0) {
+        diskFiles++;
+        diskBytes += outcome.diskBytes();
+      }
       if (!outcome.finished()) {
         asked.add(file);
         partialBytes += outcome.bytes();
+        partialDiskBytes += outcome.diskBytes();
+      } else if (outcome.onlyOnDisks()) {
+        onlyOnDisks++;
       } else if (!outcome.error().isEmpty()) {
         failed(file, outcome.error());
       } else if (outcome.bytes() > 0 || (prefetches && file.size == 0)) {
@@ -161,7 +193,15 @@ public final class ReplicaRun {
     }
 
     Result result() {
-      return new Result(host.name(), done, bytes, elsewhere, List.copyOf(failures.values()));
+      return new Result(
+          host.name(),
+          done,
+          bytes,
+          elsewhere,
+          diskFiles,
+          diskBytes,
+          onlyOnDisks,
+          List.copyOf(failures.values()));
     }
   }
 }

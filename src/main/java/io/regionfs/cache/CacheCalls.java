@@ -64,7 +64,7 @@ public final class CacheCalls {
 
   /** Whether {@link #answer} returns at once, so that the transport's thread can call it. */
   public static boolean isQuick(CacheCall call) {
-    return call.hasWant() || call.hasJoin() || call.hasLoad();
+    return call.hasWant() || call.hasJoin() || call.hasLoad() || call.hasStore();
   }
 
   /** Never waits for another host. Fails with an {@link FsException}, here or in the result. */
@@ -77,6 +77,9 @@ public final class CacheCalls {
       }
       case PREFETCH -> {
         return prefetches.ask(call.getPrefetch());
+      }
+      case STORE -> {
+        return prefetches.disks().answer(call.getStore());
       }
       case LOAD -> {
         return CompletableFuture.supplyAsync(

@@ -2,6 +2,7 @@ package io.regionfs.cache;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.cache.disk.Claim;
 import io.regionfs.cache.disk.DiskCache;
 import io.regionfs.cache.disk.DiskCache.Outcome;
 import io.regionfs.cache.disk.PieceKey;
@@ -34,9 +35,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeeperDisk {
   private static final int MOST_RECENT_FILES = 16_384;
+  private static final int MOST_LOADS = 2;
 
   private final Environment environment;
   private final Origins origins;
+  private final Keepers keepers;
   private final DiskCache disk;
 
   /** In the keys of the pieces that only this process may use. */
@@ -48,6 +51,13 @@ final class KeeperDisk {
   /** The least recently used first. */
   @GuardedBy("this")
   private final Map<InodeId, RecentFile> recent = BoundedMap.lru(MOST_RECENT_FILES);
+
+  @GuardedBy("this")
+  private Keepers.@Nullable Share share;
+
+  /** When this host's share has last changed. */
+  @GuardedBy("this")
+  private Instant shareSince = Instant.MIN;
 
   /** Reads of one piece share its load. */
   private final Map<PieceKey, CompletableFuture<Void>> loading = new ConcurrentHashMap<>();
@@ -71,9 +81,10 @@ final class KeeperDisk {
     volatile boolean missed;
   }
 
-  KeeperDisk(Environment environment, Origins origins, DiskCache disk) {
+  KeeperDisk(Environment environment, Origins origins, Keepers keepers, DiskCache disk) {
     this.environment = environment;
     this.origins = origins;
+    this.keepers = keepers;
     this.disk = disk;
     this.session = environment.random().nextLong();
   }
@@ -93,6 +104,33 @@ final class KeeperDisk {
     } catch (InterruptedException e) {
       throw FetchPool.interrupted(file.inode(), e);
     }
+  }
+
+  /**
+   * Returns whether a piece is on the disk in the end. It is loaded if necessary, and written
+   * before this returns.
+   *
+   * @param until as in {@link Range}
+   */
+  boolean store(Attributes file, int index, long until, ObjLongConsumer<Range> origin) {
+    try {
+      return new Piece(file, index, environment.nanos()).store(until, origin);
+    } catch (InterruptedException e) {
+      throw FetchPool.interrupted(file.inode(), e);
+    }
+  }
+
+  /** Of all caches. */
+  long readBytes() {
+    return caches.values().stream().mapToLong(cache -> cache.readBytes.sum()).sum();
+  }
+
+  private synchronized Claim claim(long lot, Instant began, Keepers.Share now) {
+    if (share != null && !share.equals(now)) {
+      shareSince = environment.timeOfDay();
+    }
+    share = now;
+    return new Claim(lot, began, shareSince.isAfter(began) ? shareSince : began, now::has);
   }
 
   /** For a file of one piece: whether its cache has stored or used that. Does not wait. */
@@ -169,15 +207,20 @@ final class KeeperDisk {
     }
 
     boolean read(Range range, long address) throws InterruptedException {
-      boolean known = cache.known.has(file.inode(), index);
       int offset = (int) (range.offset() - CachedCopy.startOf(index));
-      Outcome outcome =
-          disk.read(
-              key,
-              new DiskCache.Part(length, offset, range.length()),
-              address,
-              known,
-              cache.loadNanos.get());
+      Outcome outcome = read(new DiskCache.Part(length, offset, range.length()), address, false);
+      boolean read = outcome == Outcome.READ || outcome == Outcome.QUEUED;
+      cache.readBytes.add(read ? range.length() : 0);
+      return read;
+    }
+
+    /**
+     * @param patient whether a disk that is slow to find nothing is asked all the same
+     */
+    private Outcome read(DiskCache.Part part, long address, boolean patient)
+        throws InterruptedException {
+      boolean known = cache.known.has(file.inode(), index);
+      Outcome outcome = disk.read(key, part, address, known || patient, cache.loadNanos.get());
       boolean read = outcome == Outcome.READ || outcome == Outcome.QUEUED;
       if (read && !known) {
         long unused = confirm();
@@ -188,8 +231,30 @@ final class KeeperDisk {
       if (outcome == Outcome.READ || outcome == Outcome.ABSENT) {
         cache.known.set(file.inode(), index, length, read);
       }
-      cache.readBytes.add(read ? range.length() : 0);
-      return read;
+      return outcome;
+    }
+
+    boolean store(long until, ObjLongConsumer<Range> origin) throws InterruptedException {
+      long address = Memory.allocate(length);
+      try {
+        // A queue that programs have filled meanwhile drops the piece.
+        for (int loads = 0; !isStored(address); loads++) {
+          if (loads == MOST_LOADS || !disk.awaitTaking(cache.loadNanos.get())) {
+            return false;
+          }
+          Range all = new Range(CachedCopy.startOf(index), length, until);
+          boolean unused = loadOnce(all, address, origin);
+        }
+        return true;
+      } finally {
+        Memory.free(address);
+      }
+    }
+
+    /** The read also marks the piece as used. */
+    private boolean isStored(long scratch) throws InterruptedException {
+      disk.awaitWrite(key);
+      return read(new DiskCache.Part(length, 0, 1), scratch, true) == Outcome.READ;
     }
 
     boolean isWorthLoading(Range range) {
@@ -213,8 +278,9 @@ final class KeeperDisk {
         state.sample = 0L;
       }
       if (!disk.lagsBehind(usual)) {
+        Claim claim = claim(keepers.lotOf(file, index), cache.began, keepers.share());
         var unused =
-            disk.write(key, address, length, cache.began)
+            disk.write(key, address, length, claim)
                 .thenAccept(stored -> cache.known.set(file.inode(), index, length, stored));
       }
     }

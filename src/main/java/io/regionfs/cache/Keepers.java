@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * Chooses the keepers of the files of caches, by rendezvous hashing. Normally that takes the
  * numbers of inodes and nodes, and each host gets files in proportion to its memory.
  *
- * <p>A cache that was added at a host with a disk uses only what the next job has too: the file's
+ * <p>A cache that was added while a host had a disk uses only what the next job has too: the file's
  * path and size, and the hosts' names. Safe for use by many threads.
  */
 final class Keepers {
@@ -103,6 +103,34 @@ final class Keepers {
     return of(file.inode(), pathHashOf(file), spanOf(file, piece));
   }
 
+  /** What the keeper of a piece follows from, beside the hosts. */
+  long lotOf(Attributes file, int piece) {
+    long pathHash = pathHashOf(file);
+    return (pathHash != 0 ? pathHash : file.inode().value()) + spanOf(file, piece) * SPREAD;
+  }
+
+  /** The lots that this host keeps among the present hosts, if keepers follow the path. */
+  Share share() {
+    List<Candidate> all =
+        host.metadata().steadyNodes().stream()
+            .filter(ClusterNode::isLender)
+            .map(one -> new Candidate(one.name(), one.drained(), one.id().equals(host.self())))
+            .toList();
+    return new Share(all);
+  }
+
+  /** Two shares are equal if their hosts are. */
+  record Share(List<Candidate> hosts) {
+    boolean has(long lot) {
+      return hosts.stream()
+          .max(Comparator.comparingDouble(one -> rankByName(lot, one.name, one.drained)))
+          .map(Candidate::isSelf)
+          .orElse(true);
+    }
+  }
+
+  record Candidate(String name, boolean drained, boolean isSelf) {}
+
   private long spanOf(Attributes file, int piece) {
     return piece > 0 && isSpread(file)
         ? pool.queueOf(file).batchStart(piece) * SPANS / CachedCopy.piecesOf(file)
@@ -112,7 +140,7 @@ final class Keepers {
   /** The other hosts, in the order in which they would keep the piece without this one. */
   List<NodeId> nextAfterSelf(Attributes file, int piece) {
     boolean byPath = followPath(file);
-    long key = (byPath ? pathHashOf(file) : file.inode().value()) + spanOf(file, piece) * SPREAD;
+    long key = lotOf(file, piece);
     return host.metadata().steadyNodes().stream()
         .filter(one -> one.isLender() && !one.id().equals(host.self()))
         .sorted(
@@ -164,8 +192,11 @@ final class Keepers {
   }
 
   private static double rankByName(long key, ClusterNode host) {
-    return new SplittableRandom(key * SPREAD + hash(host.name())).nextDouble()
-        - (host.drained() ? 1 : 0);
+    return rankByName(key, host.name(), host.drained());
+  }
+
+  private static double rankByName(long key, String name, boolean drained) {
+    return new SplittableRandom(key * SPREAD + hash(name)).nextDouble() - (drained ? 1 : 0);
   }
 
   private static double weightedRank(long key, ClusterNode host) {

@@ -72,7 +72,7 @@ public final class OriginFiles {
 
   private record Counts(LongAdder opens, LongAdder misses, LongAdder opened, LongAdder read) {}
 
-  OriginFiles(CacheHost host, FetchPool pool) {
+  OriginFiles(CacheHost host, FetchPool pool, Keepers keepers) {
     this.environment = host.environment();
     this.origins = host.origins();
     this.metadata = host.metadata();
@@ -80,7 +80,7 @@ public final class OriginFiles {
     this.host = host;
     this.pool = pool;
     DiskCache own = host.disk();
-    this.disk = own == null ? null : new KeeperDisk(environment, origins, own);
+    this.disk = own == null ? null : new KeeperDisk(environment, origins, keepers, own);
   }
 
   @Nullable KeeperDisk disk() {
@@ -221,6 +221,13 @@ public final class OriginFiles {
   private Counts countsOf(InodeId top) {
     return counts.computeIfAbsent(
         top, key -> new Counts(new LongAdder(), new LongAdder(), new LongAdder(), new LongAdder()));
+  }
+
+  /** Of all caches together: only the bytes that programs have read, and those from the disk. */
+  public CacheCounts.Builder totals() {
+    return CacheCounts.newBuilder()
+        .setReadBytes(counts.values().stream().mapToLong(own -> own.read.sum()).sum())
+        .setDiskReadBytes(disk == null ? 0 : disk.readBytes());
   }
 
   /** The use of a cache at this host. */

@@ -109,6 +109,17 @@ final class OriginSource implements PieceSource {
     }
   }
 
+  /** Returns whether this host's disk has the piece in the end. */
+  boolean storeOnDisk(int piece, long until) {
+    KeeperDisk disk = context.origins().disk();
+    return disk != null
+        && disk.store(
+            file,
+            piece,
+            until,
+            (whole, to) -> readOrigin(whole, to, context.environment().nanos()));
+  }
+
   /** Returns false if this host's disk neither has nor wants the piece. */
   private boolean readOwnDisk(Range range, long address, long since) {
     KeeperDisk disk = context.origins().disk();

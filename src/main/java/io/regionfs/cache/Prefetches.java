@@ -45,6 +45,8 @@ import org.slf4j.LoggerFactory;
  *          loading -> finished   with its size or an error
  *          any     -> unknown    the command has not asked for 15 s
  * </pre>
+ *
+ * <p>If its cache has disks, a file goes there first. It then needs no memory to count as loaded.
  */
 final class Prefetches implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Prefetches.class);
@@ -53,13 +55,15 @@ final class Prefetches implements AutoCloseable {
   private static final int THREADS = 16;
 
   private static final Duration ANSWER = Duration.ofMillis(500);
-  private static final long ABANDONED_NANOS = TimeUnit.SECONDS.toNanos(15);
+  static final long ABANDONED_NANOS = TimeUnit.SECONDS.toNanos(15);
+  static final String PAUSED = "the command has paused: run it again";
 
   private final Environment environment;
   private final Metadata metadata;
   private final CachedCopies cached;
   private final FetchContext context;
   private final Fetches fetches;
+  private final DiskPrefetches disks;
 
   /** By their tickets. */
   @GuardedBy("this")
@@ -87,6 +91,11 @@ final class Prefetches implements AutoCloseable {
     this.metadata = host.metadata();
     this.cached = host.cached();
     this.context = context;
+    this.disks = new DiskPrefetches(context);
+  }
+
+  DiskPrefetches disks() {
+    return disks;
   }
 
   /** Completes when all files are finished, or with their progress after a moment. */
@@ -127,6 +136,12 @@ final class Prefetches implements AutoCloseable {
         "the host has no free memory for it: remove files, give it more --memory, or make room in its memory cgroup and /dev/shm");
   }
 
+  /** For the command's user. */
+  static String causeOf(FsException failure) {
+    boolean gone = failure.errno() == Errno.ENOENT || failure.errno() == Errno.ESTALE;
+    return gone ? "it has changed or is gone: run the command again" : failure.detail();
+  }
+
   /** Returns whether commands remain. One that an origin has outlasted leaves no threads. */
   synchronized boolean forgetAbandoned() {
     for (Run run : runs.values()) {
@@ -136,7 +151,7 @@ final class Prefetches implements AutoCloseable {
       }
     }
     runs.values().removeIf(run -> run.tasks.isEmpty());
-    return !runs.isEmpty();
+    return disks.forgetAbandoned() || !runs.isEmpty();
   }
 
   @Override
@@ -156,6 +171,7 @@ final class Prefetches implements AutoCloseable {
     private final CompletableFuture<CacheOutcome> outcome = new CompletableFuture<>();
     private volatile long askedNanos = environment.nanos();
     private volatile @Nullable CachedCopy copy;
+    private final AtomicLong diskBytes = new AtomicLong();
 
     Task(Run run, long ticket, InodeId inode) {
       this.ticket = ticket;
@@ -171,19 +187,18 @@ final class Prefetches implements AutoCloseable {
     CacheOutcome progress() {
       CachedCopy filling = copy;
       return outcome.getNow(
-          CacheOutcome.newBuilder().setBytes(filling == null ? 0 : filling.presentBytes()).build());
+          CacheOutcome.newBuilder()
+              .setBytes(filling == null ? 0 : filling.presentBytes())
+              .setDiskBytes(diskBytes.get())
+              .build());
     }
 
     private CacheOutcome finish() {
-      CacheOutcome.Builder finished = CacheOutcome.newBuilder().setFinished(true);
       try {
-        return finished.setBytes(fetch()).build();
+        return fetch().setFinished(true).build();
       } catch (FsException e) {
         LOG.debug("File {} is not prefetched: {}", inode, e.getMessage());
-        boolean gone = e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;
-        return finished
-            .setError(gone ? "it has changed or is gone: run the command again" : e.detail())
-            .build();
+        return CacheOutcome.newBuilder().setFinished(true).setError(causeOf(e)).build();
       }
     }
 
@@ -193,12 +208,11 @@ final class Prefetches implements AutoCloseable {
 
     private void requireAsked() {
       if (isAbandoned()) {
-        throw new FsException(Errno.ETIMEDOUT, "the command has paused: run it again");
+        throw new FsException(Errno.ETIMEDOUT, PAUSED);
       }
     }
 
-    /** Returns the file's size, or 0 if this host does not have all of it. */
-    private long fetch() {
+    private CacheOutcome.Builder fetch() {
       requireAsked();
       Attributes file = metadata.attributes(inode);
       if (!file.isSealed()) {
@@ -209,8 +223,42 @@ final class Prefetches implements AutoCloseable {
                 : "it is not sealed: run regionfs seal first");
       }
       if (file.size() == 0 || context.host().needsNoCopy(file)) {
-        return file.size();
+        return CacheOutcome.newBuilder().setBytes(file.size());
       }
+      return file.hasOrigin() && context.peers().keepers().followPath(file)
+          ? storeAndLoad(file)
+          : CacheOutcome.newBuilder().setBytes(load(file));
+    }
+
+    /** The disks come first: they set the pace then, and the origin is read once. */
+    private CacheOutcome.Builder storeAndLoad(Attributes file) {
+      FsException notStored = null;
+      try {
+        disks.store(file, ticket, diskBytes, this::requireAsked);
+      } catch (FsException e) {
+        if (e.errno() == Errno.EINTR) {
+          throw e;
+        }
+        notStored = e;
+      }
+      requireAsked();
+      CacheOutcome.Builder loaded = CacheOutcome.newBuilder();
+      try {
+        loaded.setBytes(load(file));
+      } catch (FsException e) {
+        if (e.errno() != Errno.ENOSPC) {
+          throw e;
+        } else if (notStored != null) {
+          String cause = "the hosts have no free memory for it, and " + causeOf(notStored);
+          throw new FsException(Errno.ENOSPC, cause, e);
+        }
+        loaded.setOnlyOnDisks(true);
+      }
+      return loaded.setDiskBytes(notStored == null ? file.size() : 0);
+    }
+
+    /** Returns the file's size, or 0 if this host does not have all of it in its memory. */
+    private long load(Attributes file) {
       Holes holes = findHoles(file);
       long knownBytes = file.size() - holes.bytes();
       long dataBytes = holes.isEmpty() ? knownBytes : Math.min(knownBytes, file.allocatedBytes());
@@ -276,7 +324,7 @@ final class Prefetches implements AutoCloseable {
     }
 
     /**
-     * Loads each piece that is no hole, at this host or at its keeper. Returns as {@link #fetch}.
+     * Loads each piece that is no hole, at this host or at its keeper. Returns as {@link #load}.
      *
      * @param here whether this host is tried first
      */

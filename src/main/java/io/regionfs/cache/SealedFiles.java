@@ -26,7 +26,8 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   public SealedFiles(CacheHost host) {
     FetchPool pool = new FetchPool(host);
     Peers peers = new Peers(host, pool);
-    this.context = new FetchContext(host, pool, peers, new OriginFiles(host, pool));
+    this.context =
+        new FetchContext(host, pool, peers, new OriginFiles(host, pool, peers.keepers()));
     this.fetches = new Fetches(context);
     this.admission = new PieceAdmission(context, fetches);
     this.loose = new LoosePieces(context, fetches);

@@ -17,6 +17,7 @@ import io.regionfs.origin.BucketLogins;
 import io.regionfs.origin.CacheTree;
 import io.regionfs.origin.OriginClient;
 import io.regionfs.origin.OriginService;
+import io.regionfs.origin.OriginService.Addition;
 import io.regionfs.posix.Users;
 import io.regionfs.posix.processes.ActingUser;
 import io.regionfs.proto.BucketRecord;
@@ -88,14 +89,16 @@ public record CacheControl(
       boolean guarded = !Boolean.TRUE.equals(request.share());
       InodeId top = new InodeId(request.directory());
       CacheMessages.BucketAccess access = request.bucket();
+      boolean withDisks = service.hasDisk() || hasAnyHostADisk();
       if (access == null) {
         service.add(
-            top, request.origin(), reader, guarded, Boolean.TRUE.equals(request.keepLinks()));
+            new Addition(top, request.origin(), reader, guarded, withDisks),
+            Boolean.TRUE.equals(request.keepLinks()));
       } else {
         BucketAddress address = BucketAddress.parse(request.origin());
         BucketRecord bucket =
             buckets.describe(address, access.endpoint(), access.keys(), access.anyRegion());
-        service.add(top, address.toString(), reader, guarded, bucket);
+        service.add(new Addition(top, address.toString(), reader, guarded, withDisks), bucket);
       }
     } catch (FsException e) {
       boolean old = e.errno() == Errno.EINVAL && e.detail().equals("unknown operation");
@@ -103,6 +106,16 @@ public record CacheControl(
           old ? "the metadata service does not know caches: upgrade it first" : e.detail(), e);
     }
     return new ControlCommand.Empty();
+  }
+
+  /** A login host has none, and its caches must get the same keepers as those of other hosts. */
+  private boolean hasAnyHostADisk() {
+    List<Supplier<Boolean>> calls =
+        metadata.nodes().stream()
+            .filter(ClusterNode::isLender)
+            .<Supplier<Boolean>>map(host -> () -> origins.hasDisk(host))
+            .toList();
+    return ParallelCalls.run(environment, ASKED_AT_ONCE, calls).contains(true);
   }
 
   ControlCommand.Empty addOptions(CacheMessages.Options request) {
@@ -230,6 +243,13 @@ public record CacheControl(
       }
       throw e;
     }
+  }
+
+  /** What this host has read from the origins of all caches. */
+  long loadedBytes() {
+    return service == null
+        ? 0
+        : service.loadedBytes().values().stream().mapToLong(Long::longValue).sum();
   }
 
   /** Adds what this host has loaded to its other counts, which are by top directory. */

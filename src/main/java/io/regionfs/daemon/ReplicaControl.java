@@ -85,7 +85,11 @@ final class ReplicaControl {
               .map(
                   one ->
                       new ReplicaMessages.Outcome(
-                          one.getFinished(), one.getBytes(), one.getError()))
+                          one.getFinished(),
+                          one.getBytes(),
+                          one.getError(),
+                          one.getDiskBytes(),
+                          one.getOnlyOnDisks()))
               .toList());
     } catch (FsException e) {
       return refusal(e.detail());

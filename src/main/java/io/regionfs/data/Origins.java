@@ -28,7 +28,7 @@ public interface Origins {
    *
    * @param cache the top directory of its cache
    * @param origin with its server, and the user who reads it
-   * @param keepersByPath whether the cache was added at a host with a disk
+   * @param keepersByPath whether the cache was added while a host had a disk
    * @param identity none for an object of a bucket
    */
   record Place(

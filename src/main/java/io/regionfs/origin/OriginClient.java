@@ -392,6 +392,12 @@ public final class OriginClient implements Origins, AutoCloseable {
         : CacheCounts.newBuilder().setUnreachable(reply.getDetail()).build();
   }
 
+  /** False also if the host does not answer, or does not know the question. */
+  public boolean hasDisk(ClusterNode host) {
+    OriginCall.Builder call = OriginCall.newBuilder().setHasDisk(Ping.getDefaultInstance());
+    return ask(host, NO_CACHE, call, QUESTION).getErrno() == 0;
+  }
+
   private Answer askAny(
       InodeId top, InodeId subject, OriginSearch.Call call, @Nullable Duration limit) {
     CacheRecord cache = recordOf(top);

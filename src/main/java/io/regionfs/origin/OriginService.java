@@ -117,27 +117,34 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   }
 
   /**
+   * What a new cache is made of.
+   *
+   * @param origin a bucket, or an absolute path without symbolic links
+   * @param guarded as in {@link CacheRecord}
+   * @param withDisks whether any host has a disk cache
+   */
+  public record Addition(
+      InodeId directory, String origin, Credentials reader, boolean guarded, boolean withDisks) {}
+
+  /**
    * Makes a cache of an empty directory. An import has to follow.
    *
-   * @param origin absolute, without symbolic links
-   * @param guarded as in {@link CacheRecord}
-   * @param keepsLinks likewise
+   * @param keepsLinks as in {@link CacheRecord}
    */
-  public void add(
-      InodeId directory, String origin, Credentials reader, boolean guarded, boolean keepsLinks) {
+  public void add(Addition addition, boolean keepsLinks) {
+    String origin = addition.origin;
     Path path = Path.of(origin);
     if (!path.isAbsolute() || !path.normalize().equals(path)) {
       throw new FsException(Errno.EINVAL, "the origin needs an absolute path without '..'");
     }
-    CacheRecord.Builder cache =
-        newRecord(directory, origin, reader).setGuarded(guarded).setKeepsLinks(keepsLinks);
+    CacheRecord.Builder cache = newRecord(addition).setKeepsLinks(keepsLinks);
     CompletableFuture<OriginMount> mount =
         CompletableFuture.supplyAsync(() -> mountOf(cache.build()), forPrograms);
     try {
       if (!environment.await(mount, ADDING)) {
         throw new FsException(Errno.ETIMEDOUT, origin + " does not answer");
       }
-      new CacheTree(changes, directory).begin(cache.setMount(mount.getNow(null)).build());
+      new CacheTree(changes, addition.directory).begin(cache.setMount(mount.getNow(null)).build());
     } catch (CompletionException e) {
       Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
       throw new FsException(Errno.ENXIO, origin + ": " + cause.getMessage(), cause);
@@ -147,22 +154,29 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   }
 
   /** The same for a bucket. If it is guarded, only the reader may use the cache. */
-  public void add(
-      InodeId directory, String origin, Credentials reader, boolean guarded, BucketRecord bucket) {
-    new CacheTree(changes, directory)
-        .begin(newRecord(directory, origin, reader).setGuarded(guarded).setBucket(bucket).build());
+  public void add(Addition addition, BucketRecord bucket) {
+    new CacheTree(changes, addition.directory).begin(newRecord(addition).setBucket(bucket).build());
   }
 
-  /** This host keeps pieces on its disk, and the others are expected to do so too. */
+  /** This host keeps pieces on its disk. */
   public void onDiskPresent() {
     hasDisk = true;
   }
 
-  private CacheRecord.Builder newRecord(InodeId directory, String origin, Credentials reader) {
-    CacheRecord.Builder cache = CacheRecord.newBuilder().setOrigin(origin).setHost(self.value());
+  public boolean hasDisk() {
+    return hasDisk;
+  }
+
+  private CacheRecord.Builder newRecord(Addition addition) {
+    Credentials reader = addition.reader;
+    CacheRecord.Builder cache =
+        CacheRecord.newBuilder().setOrigin(addition.origin).setHost(self.value());
     cache.getReaderBuilder().setUid(reader.uid()).setGid(reader.gid()).setComplete(true);
     cache.getReaderBuilder().addAllGroups(reader.groups());
-    return cache.setLimit(limitOf(directory)).setKeepersByPath(hasDisk);
+    return cache
+        .setLimit(limitOf(addition.directory))
+        .setGuarded(addition.guarded)
+        .setKeepersByPath(addition.withDisks);
   }
 
   private OriginMount mountOf(CacheRecord cache) {
@@ -238,6 +252,9 @@ public final class OriginService implements RpcHandler, AutoCloseable {
         buckets.onLogin(call.getLogin());
         yield CompletableFuture.completedFuture(Reply.getDefaultInstance());
       }
+      case HAS_DISK ->
+          CompletableFuture.completedFuture(
+              hasDisk ? Reply.getDefaultInstance() : Refusal.of(Errno.ENODATA, "no disk cache"));
       case CALL_NOT_SET -> throw new FsException(Errno.EINVAL, "unknown call about an origin");
     };
   }

@@ -55,6 +55,7 @@ public final class Syscalls {
   public static final long PWRITE64 = choose(18, 68);
   public static final long PWRITEV = choose(296, 70);
   public static final long PWRITEV2 = choose(328, 287);
+  public static final long QUOTACTL_FD = 443;
   public static final long READAHEAD = choose(187, 213);
   public static final long REMOVEXATTR = choose(197, 14);
   public static final long RENAME = choose(82, NONE);

@@ -84,6 +84,36 @@ class DiskCacheIT {
   }
 
   @Test
+  void aPrefetchWarmsTheDiskAndRunSaysOnceThatItIsFull() throws Exception {
+    String jobs =
+        """
+        export R=$1; mkdir set
+        for i in $(seq 40); do head -c 1M /dev/urandom >set/$i; done
+        job() {
+          "$R" run "$PWD/mnt" --hosts localhost --memory 16M --disk-cache $1 --disk-cache-size $2 \\
+            --cache set=set -- sh -ec "$3" 2>&1
+        }
+        job disk 1G '$R prefetch mnt/set'; job disk 1G 'diff -r set mnt/set'
+        echo too small; job small 8M 'diff -r set mnt/set; sleep 6'
+        """;
+    try (ClusterFixture none = new ClusterFixture()) {
+      String[] said =
+          none.shell
+              .run("env", "-C", none.directory, "sh", "-ec", jobs, "jobs", Shell.REGIONFS)
+              .succeeded()
+              .out()
+              .split("too small", -1);
+      assertThat(said[0])
+          .containsPattern("40 files with 40.0 MiB on the hosts. disks, \\d+ of them only there")
+          .contains("loaded 0 B from its origin")
+          .doesNotContain("trouble");
+      assertThat(said[1])
+          .containsOnlyOnce("trouble")
+          .contains("small is full", "--disk-cache-size");
+    }
+  }
+
+  @Test
   void aDirectoryInMemoryIsRefused() throws Exception {
     try (ClusterFixture none = new ClusterFixture()) {
       Shell.Result doctor = none.shell.run(Shell.REGIONFS, "doctor", "--disk-cache", "/dev/shm/x");

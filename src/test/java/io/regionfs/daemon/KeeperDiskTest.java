@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.admin.CacheMessages;
+import io.regionfs.admin.ReplicaMessages.Outcome;
 import io.regionfs.bucket.BucketException;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedBucket;
 import io.regionfs.simulation.SimulatedCluster;
@@ -47,6 +49,8 @@ class KeeperDiskTest {
   private Path origin;
   private boolean bucket;
   private long diskBytes = 200 * MIB;
+  private int hostsWithDisks = 2;
+  private boolean fromLoginHost;
   private int jobs;
   private @Nullable Job last;
 
@@ -92,15 +96,23 @@ class KeeperDiskTest {
       cluster.pass(Duration.ofMinutes(3L * jobs));
       cluster.useDisks(here.resolve("disks"), diskBytes);
       cluster.addAll(1, memory);
-      cluster.addAll(1, memory + jobs * (memory / 2));
+      cluster.addAll(hostsWithDisks - 1, memory + jobs * (memory / 2));
+      if (fromLoginHost) {
+        cluster.useNoDisks();
+        cluster.addAll(1, memory);
+      }
       for (NodeHost host : cluster.nodes) {
         cluster.eventually(
             () ->
                 assertThat(host.metadata().recentNodes())
-                    .hasSize(2)
+                    .hasSize(cluster.nodes.size())
                     .allMatch(node -> node.capacityBytes() > 0));
       }
-      NodeHost first = cluster.nodes.get(0);
+      NodeHost first = cluster.nodes.get(fromLoginHost ? hostsWithDisks : 0);
+      if (fromLoginHost) {
+        first.node().core().lent().takeNoFiles(true);
+        cluster.pass(Duration.ofMinutes(1));
+      }
       if (bucket) {
         cluster.bucket.sizes.put("0-" + jobs, 0L);
         files.forEach((name, bytes) -> cluster.bucket.sizes.put(name, (long) bytes.length));
@@ -144,6 +156,12 @@ class KeeperDiskTest {
       }
     }
 
+    List<Outcome> prefetch() {
+      NodeHost host = cluster.nodes.get(0);
+      List<InodeId> all = files.keySet().stream().map(name -> cache.inode(host, name)).toList();
+      return cluster.operator().prefetch(host, all, bytes());
+    }
+
     Duration timeOfEpoch() {
       long start = cluster.environment().nanos();
       double unused = epoch();
@@ -185,6 +203,70 @@ class KeeperDiskTest {
     assertThat(second.epoch()).as("the next job").isZero();
     assertThat(second.listed().misses()).isZero();
     assertThat(second.trouble()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aJobFindsTheDisksFromWhereverItStarts(boolean bucket) throws IOException {
+    this.bucket = bucket;
+    write(20, SAMPLE);
+    fromLoginHost = true;
+    assertThat(new Job(MIB).epoch()).isEqualTo(1);
+    fromLoginHost = false;
+    assertThat(new Job(MIB).epoch()).isZero();
+    fromLoginHost = true;
+    assertThat(new Job(MIB).epoch()).isZero();
+  }
+
+  @Test
+  void fullDisksGiveUpTheSharesOfNewHosts() throws IOException {
+    diskBytes = 7 * MIB;
+    write(60, SAMPLE);
+    assertThat(new Job(MIB).epoch()).isEqualTo(1);
+    hostsWithDisks = 5;
+    Job more = new Job(MIB);
+    assertThat(more.epoch()).as("what a host still keeps is found").isLessThan(0.85);
+    assertThat(more.epoch()).isZero();
+    assertThat(more.trouble()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 323000, 40", "false, 9000000, 3", "true, 323000, 40", "true, 9000000, 3"})
+  void aPrefetchBeyondTheMemoryWarmsTheDisksForTheNextJob(boolean bucket, int size, int count)
+      throws IOException {
+    this.bucket = bucket;
+    write(count, size);
+    Job cheap = new Job(2 * MIB);
+    assertThat(cheap.prefetch())
+        .allMatch(one -> one.error().isEmpty() && one.diskBytes() == size)
+        .anyMatch(Outcome::onlyOnDisks);
+    assertThat(cheap.listed().loadedBytes()).isEqualTo(bytes());
+    assertThat(cheap.listed().diskBytes()).isEqualTo(bytes());
+
+    Job next = new Job(32 * MIB);
+    assertThat(next.prefetch()).containsOnly(new Outcome(true, size, "", size, false));
+    assertThat(next.epoch()).isZero();
+    assertThat(next.listed().loadedBytes()).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"full", "fails", "hangs"})
+  void aPrefetchFailsOnlyForFilesThatAreNowhere(String fault) throws IOException {
+    diskBytes = 4 * MIB;
+    write(50, SAMPLE);
+    Job job = new Job(2 * MIB);
+    job.eachDisk(disk -> disk.fails = fault.equals("fails"));
+    job.eachDisk(disk -> disk.hangs = fault.equals("hangs"));
+    List<Outcome> outcomes = job.prefetch();
+
+    assertThat(outcomes).anyMatch(one -> one.error().isEmpty());
+    assertThat(outcomes)
+        .filteredOn(one -> !one.error().isEmpty())
+        .isNotEmpty()
+        .allMatch(one -> one.error().matches(".*no free memory.*disk cache of node.*"));
+    assertThat(outcomes.stream().mapToLong(Outcome::diskBytes).sum())
+        .isEqualTo(job.listed().diskBytes());
+    job.eachDisk(disk -> disk.hangs = false);
   }
 
   @Test
@@ -271,7 +353,7 @@ class KeeperDiskTest {
           }
         });
     assertThat(job.timeOfEpoch()).isLessThan(Duration.ofSeconds(8));
-    assertThat(job.trouble()).containsOnlyOnce(told).containsOnlyOnce("the disk cache");
+    assertThat(job.trouble()).containsOnlyOnce(told).startsWith("the disk cache");
 
     job.eachDisk(disk -> disk.hangs = disk.fails = false);
     job.cluster.pass(Duration.ofMinutes(1));

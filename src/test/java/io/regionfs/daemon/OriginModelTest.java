@@ -96,7 +96,7 @@ class OriginModelTest {
       lose(cache, host);
       return;
     }
-    int choice = random.nextInt(disks ? 15 : 12);
+    int choice = random.nextInt(disks ? 16 : 12);
     cluster.tell(host + ", " + name + ": " + choice);
     switch (choice) {
       case 0, 1 -> change(cache.origin, name);
@@ -114,6 +114,10 @@ class OriginModelTest {
       case 6 -> readHeld();
       case 12 -> hurt(host.disk());
       case 13, 14 -> List.copyOf(host.cached().all()).forEach(host.cached()::evict);
+      case 15 -> {
+        var unused = cluster.operator().prefetch(host, List.of(cache.inode(host, name)), 0);
+        read(cache, host, name);
+      }
       default -> read(cache, host, name);
     }
   }

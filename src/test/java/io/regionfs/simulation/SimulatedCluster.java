@@ -124,6 +124,11 @@ public final class SimulatedCluster implements AutoCloseable {
     disks = new DiskOptions(parent, bytesOfEach);
   }
 
+  /** Nodes that are added from now on have no disk cache. */
+  public void useNoDisks() {
+    disks = null;
+  }
+
   public List<InetSocketAddress> service() {
     return replicas.stream().map(host -> host.address).toList();
   }

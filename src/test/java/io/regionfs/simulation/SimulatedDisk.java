@@ -1,10 +1,12 @@
 package io.regionfs.simulation;
 
+import io.regionfs.cache.disk.Claim;
 import io.regionfs.cache.disk.DiskOptions;
 import io.regionfs.cache.disk.PieceBuffer;
 import io.regionfs.cache.disk.PieceFiles;
 import io.regionfs.cache.disk.PieceKey;
 import io.regionfs.cache.disk.PieceStore;
+import io.regionfs.cache.disk.Shortage;
 import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -14,7 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
@@ -48,9 +49,21 @@ public final class SimulatedDisk {
       }
 
       @Override
-      public boolean write(PieceKey key, PieceBuffer piece, Instant since) throws IOException {
+      public Shortage write(PieceKey key, PieceBuffer piece, Claim claim) throws IOException {
         pass(process);
-        return files.write(key, piece, since);
+        return files.write(key, piece, claim);
+      }
+
+      @Override
+      public void prepare() throws IOException {
+        pass(process);
+        files.prepare();
+      }
+
+      @Override
+      public Shortage giveWay() throws IOException {
+        pass(process);
+        return files.giveWay();
       }
     };
   }

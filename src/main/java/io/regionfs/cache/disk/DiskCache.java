@@ -7,22 +7,24 @@ import io.regionfs.posix.Memory;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.io.IOException;
-import java.nio.file.FileSystemException;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Uses a {@link PieceStore} in threads of its own, so that it can only cost speed. A write is
  * queued, or dropped if the disk is behind. A read is given up after {@link #PATIENCE}, and not
- * begun while the disk {@linkplain DiskPace lags} behind the origin. Safe for use by many threads.
+ * begun while the disk {@linkplain DiskPace lags} behind the origin. Each second, the store gets
+ * the chance to give way to other files. Safe for use by many threads.
  */
 public final class DiskCache implements AutoCloseable {
   private static final Duration PATIENCE = Duration.ofSeconds(2);
   private static final Duration CLOSING = Duration.ofSeconds(5);
+  private static final Duration WATCH = Duration.ofSeconds(1);
   private static final int READERS = 32;
   private static final int WRITERS = 4;
   private static final long MOST_QUEUED_BYTES = 64 << 20;
@@ -42,7 +44,7 @@ public final class DiskCache implements AutoCloseable {
   /** A range of a piece of this size. */
   public record Part(int pieceBytes, int offset, int length) {}
 
-  private record Queued(PieceBuffer piece, long sinceNanos) {}
+  private record Queued(PieceBuffer piece, long sinceNanos, CompletableFuture<Void> left) {}
 
   private final Environment environment;
   private final PieceStore store;
@@ -70,6 +72,29 @@ public final class DiskCache implements AutoCloseable {
     this.writers = new Workers(environment, "disk-write", WRITERS);
     this.pace = new DiskPace(environment, troubles);
     this.refusingUntil = environment.nanos();
+    writers.execute(this::prepare);
+  }
+
+  private void prepare() {
+    try {
+      store.prepare();
+    } catch (IOException e) {
+      onFailure(e);
+    }
+    watch();
+  }
+
+  private void watch() {
+    try {
+      Shortage shortage = store.giveWay();
+      if (shortage != Shortage.NONE) {
+        troubles.on(Kind.of(shortage), "");
+      }
+    } catch (IOException e) {
+      onFailure(e);
+    } finally {
+      writers.schedule(WATCH, this::watch);
+    }
   }
 
   /**
@@ -143,13 +168,14 @@ public final class DiskCache implements AutoCloseable {
   }
 
   private void onFailure(IOException e) {
-    boolean bare = e instanceof FileSystemException refused && refused.getReason() == null;
-    troubles.on(Kind.FAILED, (bare ? "cannot make " : "") + e.getMessage());
+    troubles.on(Kind.FAILED, String.valueOf(e.getMessage()));
   }
 
   /** A piece that was there is absent. */
   public void onLost() {
-    troubles.on(Kind.CLEANED, "");
+    if (!troubles.isGivingWay()) {
+      troubles.on(Kind.CLEANED, "");
+    }
   }
 
   /** Whether it is so much slower than such an origin that its pieces are loaded from there. */
@@ -159,18 +185,42 @@ public final class DiskCache implements AutoCloseable {
 
   /** Whether a further piece would probably be kept, and could be read again. */
   public synchronized boolean isTaking(long originNanos) {
-    return queuedBytes < MOST_QUEUED_BYTES / 2
-        && environment.nanos() - refusingUntil >= 0
+    return queuedBytes < MOST_QUEUED_BYTES / 2 && isWorking(originNanos);
+  }
+
+  /** As {@link #isTaking}, but waits while the queue is too long and moves. */
+  public boolean awaitTaking(long originNanos) throws InterruptedException {
+    for (CompletableFuture<Void> next; (next = oldestOfLongQueue()) != null; ) {
+      if (!environment.await(next, Duration.ofNanos(HUNG_NANOS))) {
+        return false;
+      }
+    }
+    return isWorking(originNanos);
+  }
+
+  private synchronized @Nullable CompletableFuture<Void> oldestOfLongQueue() {
+    return queuedBytes < MOST_QUEUED_BYTES / 2 ? null : queued.values().iterator().next().left;
+  }
+
+  /** Waits until the piece is not queued any more, or the disk seems to hang. */
+  public void awaitWrite(PieceKey key) throws InterruptedException {
+    Queued waiting;
+    synchronized (this) {
+      waiting = queued.get(key);
+    }
+    if (waiting != null) {
+      boolean unused = environment.await(waiting.left, Duration.ofNanos(HUNG_NANOS));
+    }
+  }
+
+  private boolean isWorking(long originNanos) {
+    return environment.nanos() - refusingUntil >= 0
         && pace.isAnswering()
         && (originNanos == 0 || !pace.lagsBehind(originNanos));
   }
 
-  /**
-   * Copies a whole piece, and has it written later. Completes with whether it is on the disk.
-   *
-   * @param since as in {@link PieceStore#write}
-   */
-  public CompletableFuture<Boolean> write(PieceKey key, long address, int length, Instant since) {
+  /** Copies a whole piece, and has it written later. Completes with whether it is on the disk. */
+  public CompletableFuture<Boolean> write(PieceKey key, long address, int length, Claim claim) {
     PieceBuffer piece = new PieceBuffer(length, 0, length);
     Memory.copy(address, piece.addressOf(0), length);
     if (!enqueue(key, piece)) {
@@ -179,7 +229,7 @@ public final class DiskCache implements AutoCloseable {
     }
     CompletableFuture<Boolean> stored;
     try {
-      stored = CompletableFuture.supplyAsync(() -> writeNow(key, piece, since), writers);
+      stored = CompletableFuture.supplyAsync(() -> writeNow(key, piece, claim), writers);
     } catch (RejectedExecutionException | OutOfMemoryError e) { // closed, or no thread can start
       stored = CompletableFuture.completedFuture(false);
     }
@@ -191,7 +241,8 @@ public final class DiskCache implements AutoCloseable {
       troubles.on(Kind.SLOW, "");
       return false;
     }
-    if (queued.putIfAbsent(key, new Queued(piece, environment.nanos())) != null) {
+    if (queued.putIfAbsent(key, new Queued(piece, environment.nanos(), new CompletableFuture<>()))
+        != null) {
       return false;
     }
     written = queuedBytes == 0 ? new CompletableFuture<>() : written;
@@ -200,7 +251,7 @@ public final class DiskCache implements AutoCloseable {
   }
 
   private synchronized void dequeue(PieceKey key, PieceBuffer piece) {
-    queued.remove(key);
+    Objects.requireNonNull(queued.remove(key)).left.complete(null);
     queuedBytes -= piece.bytes();
     piece.close();
     if (queuedBytes == 0) {
@@ -208,12 +259,13 @@ public final class DiskCache implements AutoCloseable {
     }
   }
 
-  private boolean writeNow(PieceKey key, PieceBuffer piece, Instant since) {
+  private boolean writeNow(PieceKey key, PieceBuffer piece, Claim claim) {
     boolean stored = false;
     try {
-      stored = store.write(key, piece, since);
+      Shortage shortage = store.write(key, piece, claim);
+      stored = shortage == Shortage.NONE;
       if (!stored) {
-        troubles.on(Kind.FULL, "");
+        troubles.on(Kind.of(shortage), "");
       }
     } catch (IOException e) {
       onFailure(e);

@@ -8,18 +8,16 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import io.regionfs.posix.UserLabel;
-import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.TreeMap;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,11 +31,12 @@ public final class DiskDirectory implements AutoCloseable {
 
   private static final int AS_DIRECTORY = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
   private static final String NAME = "regionfs-cache-" + UserLabel.of(Processes.ownUser()).text();
-  private static final Pattern IN_MEMORY = Pattern.compile("(dev)?tmpfs|ramfs|hugetlbfs");
-  private static final Pattern OF_NETWORK =
-      Pattern.compile(
-          "(nfs4?|cifs|smb3|lustre|ceph|gpfs|beegfs|wekafs|panfs|afs|9p|virtiofs) .*|fuse\\S* .*:.*"
-              + "|fuse\\.(sshfs|rclone|s3fs|gcsfuse|juicefs|glusterfs|ceph-fuse|daos) .*");
+
+  /** The attribute of a piece's file that has its {@link Claim#lot}. */
+  private static final String LOT = "user.regionfs.lot";
+
+  private static final int GROUP_MAY_WRITE = 020;
+  private static final int ALL_MAY_WRITE = 02;
 
   final int descriptor;
 
@@ -88,15 +87,57 @@ public final class DiskDirectory implements AutoCloseable {
   static DiskDirectory make(Path named) throws IOException {
     DiskDirectory found = openIfThere(named);
     if (found == null) {
-      Files.createDirectories(
-          below(named),
-          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+      makeShared(named);
+      boolean unused = makeIfAbsent(below(named));
       found = openIfThere(named);
     }
     if (found == null) {
       throw new IOException("it is being removed");
     }
     return found;
+  }
+
+  /** Makes a directory and those above it, each for the users who may use its parent. */
+  private static void makeShared(Path named) throws IOException {
+    if (Files.isDirectory(named)) {
+      return;
+    }
+    Path parent = Objects.requireNonNull(named.getParent());
+    makeShared(parent);
+    FileStat above = FilesAt.stat(NativeText.of(parent.toRealPath()));
+    if (makeIfAbsent(named)) {
+      int descriptor = FilesAt.open(FilesAt.AT_FDCWD, NativeText.of(named), AS_DIRECTORY, 0);
+      try (DiskDirectory made = new DiskDirectory(descriptor)) {
+        int mode = (above.mode() & 03777) | 0700;
+        boolean forAll = (mode & ALL_MAY_WRITE) != 0;
+        boolean forGroup = (mode & GROUP_MAY_WRITE) != 0;
+        boolean asParent = forAll || (forGroup && made.joinGroup(above.gid()));
+        FilesAt.setMode(descriptor, ".", asParent ? mode : mode & ~GROUP_MAY_WRITE);
+      }
+    }
+  }
+
+  /** Returns false if this user is no member. */
+  private boolean joinGroup(int group) {
+    try {
+      FilesAt.setOwner(descriptor, ".", -1, group);
+      return true;
+    } catch (SystemCallException e) {
+      return false;
+    }
+  }
+
+  /** Makes a private directory. Returns false if the name exists. */
+  private static boolean makeIfAbsent(Path directory) throws SystemCallException {
+    try {
+      FilesAt.makeDirectory(FilesAt.AT_FDCWD, NativeText.of(directory), 0700);
+      return true;
+    } catch (SystemCallException e) {
+      if (e.errno() == Errno.EEXIST.code()) {
+        return false;
+      }
+      throw new SystemCallException(e.errno(), "cannot make " + directory + ": " + e.getMessage());
+    }
   }
 
   /** Returns -1 if there is no such file. */
@@ -111,23 +152,8 @@ public final class DiskDirectory implements AutoCloseable {
     }
   }
 
-  /** Why the filesystem of a directory, which need not exist, is no disk of this host. */
-  public static Optional<String> refusal(Path named, MountTable mounts) throws IOException {
-    return mounts.above(nearest(named)).map(DiskDirectory::refusal);
-  }
-
-  private static @Nullable String refusal(MountTable.Mount mount) {
-    if (mount.isRegionFs() || IN_MEMORY.matcher(mount.type()).matches()) {
-      return "is on %s, which stores its files in memory and not on a disk"
-          .formatted(mount.isRegionFs() ? "RegionFS" : "a " + mount.type());
-    }
-    return OF_NETWORK.matcher(mount.type() + " " + mount.source()).matches()
-        ? "is on a network filesystem (%s), so each epoch would load a server again"
-            .formatted(mount.type())
-        : null;
-  }
-
-  private static Path nearest(Path named) throws IOException {
+  /** The real path of the directory, or of the closest one above it that exists. */
+  static Path nearest(Path named) throws IOException {
     return Files.exists(named)
         ? named.toRealPath()
         : nearest(Objects.requireNonNull(named.getParent()));
@@ -149,6 +175,48 @@ public final class DiskDirectory implements AutoCloseable {
 
   static String subdirectory(int number) {
     return HexFormat.of().toHexDigits((byte) number);
+  }
+
+  static int subdirectoryOf(String piece) {
+    return HexFormat.fromHexDigits(piece, 0, 2);
+  }
+
+  /** The file gets its size now, so that a count meanwhile finds it. */
+  void create(String piece, int bytes) throws IOException {
+    String subdirectory = subdirectory(subdirectoryOf(piece));
+    if (FilesAt.statIfThere(descriptor, subdirectory) == null) {
+      FilesAt.makeDirectory(descriptor, subdirectory, 0700);
+    }
+    int file = FilesAt.open(descriptor, piece, LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL, 0600);
+    int unused = LibC.INSTANCE.ftruncate(file, bytes); // the write reports a failure
+    LibC.INSTANCE.close(file);
+  }
+
+  /** An attribute lies in the inode, so a search reads it without a further access to the disk. */
+  void setLot(String piece, long lot) throws SystemCallException {
+    try {
+      FilesAt.setXattr(
+          descriptor, piece, LOT, ByteBuffer.allocate(Long.BYTES).putLong(lot).array());
+    } catch (SystemCallException e) {
+      if (e.errno() != Errno.EOPNOTSUPP.code()) {
+        throw e;
+      }
+    }
+  }
+
+  /** Empty if the piece has none, or is gone. */
+  OptionalLong lotOf(String piece) throws SystemCallException {
+    try {
+      byte[] lot = FilesAt.xattr(descriptor, piece, LOT);
+      return lot == null || lot.length != Long.BYTES
+          ? OptionalLong.empty()
+          : OptionalLong.of(ByteBuffer.wrap(lot).getLong());
+    } catch (SystemCallException e) {
+      if (e.errno() != Errno.ENOENT.code()) {
+        throw e;
+      }
+      return OptionalLong.empty();
+    }
   }
 
   /** The files in a subdirectory that carry the mark, by their paths from this directory. */

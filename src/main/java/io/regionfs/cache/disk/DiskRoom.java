@@ -2,31 +2,30 @@ package io.regionfs.cache.disk;
 
 import static io.regionfs.cache.disk.DiskDirectory.SUBDIRECTORIES;
 
+import io.regionfs.cache.disk.Supply.Unit;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.FilesystemStat;
-import io.regionfs.posix.LibC;
-import io.regionfs.posix.Memory;
 import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BiPredicate;
 
 /**
- * Keeps a {@link DiskDirectory} within its limit, together with other processes. The file {@link
- * DiskDirectory#USAGE} has the bytes of each subdirectory, and is locked while they change. So a
- * start examines no piece. The bytes are counted again if that file is damaged or from an earlier
- * boot, and whenever a subdirectory is searched for pieces that can go.
+ * Keeps a {@link DiskDirectory} within its size and out of the reserve of each {@link Supply},
+ * together with other processes.
  *
- * <p>A piece gives way only if it has not been used since the new piece's cache began, and for a
- * day if both have one origin. So a data set that does not fit keeps a fixed part, also from job to
- * job, and replaces the data sets of earlier jobs. The time of the last use is the file's mtime.
+ * <p>A piece gives way to a new one only if it has not been used since the new piece's cache began.
+ * If both have one origin, it stays for a day while this host is its keeper. So a data set that
+ * does not fit keeps a fixed part, also from job to job, and replaces other data sets and other
+ * hosts' shares. Any piece gives way to other files. The time of the last use is the file's mtime.
  * Safe for use by many threads.
  */
 final class DiskRoom {
@@ -35,146 +34,197 @@ final class DiskRoom {
   /** After a search in vain, which has examined every piece. */
   private static final Duration SEARCH_PAUSE = Duration.ofMinutes(10);
 
-  /** Left to other programs, or a twentieth of a small filesystem. */
-  private static final long LEFT_FREE_BYTES = 1L << 30;
+  /** How long a limit that only a failed write has shown is taken to hold. */
+  private static final Duration HIDDEN_LIMIT = Duration.ofHours(1);
 
-  private static final int SUM = SUBDIRECTORIES * Long.BYTES;
-  private static final int USAGE_BYTES = SUM + Long.BYTES;
-  private static final int LOCK_EX = 2;
-  private static final int LOCK_UN = 8;
+  private static final Duration LONGEST_WRITE = Duration.ofMinutes(1);
 
   private final Environment environment;
   private final long mostBytes;
+  private final Supply.Source supplies;
   private final long boot;
 
-  /** By the times at which caches began. */
+  /** Until when, by {@link Claim#hostsSince}. */
   private final Map<Instant, Instant> searchedInVain = new ConcurrentHashMap<>();
 
-  DiskRoom(Environment environment, long mostBytes) throws IOException {
+  private volatile Hidden hidden = new Hidden(List.of(), Instant.MIN);
+
+  /** The most that the directory may have. */
+  private record Limit(Shortage name, Unit unit, long most) {}
+
+  private record Hidden(List<Limit> limits, Instant until) {}
+
+  DiskRoom(Environment environment, long mostBytes, Supply.Source supplies) throws IOException {
     this.environment = environment;
     this.mostBytes = mostBytes;
+    this.supplies = supplies;
     this.boot = Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).hashCode();
   }
 
-  /**
-   * Removes the piece's old file, and makes a new one of this size under a temporary name. Returns
-   * its descriptor, or -1 if there is no room.
-   */
-  int create(DiskDirectory directory, PieceKey key, String temporary, int bytes, Instant since)
+  /** Removes the piece's old file, and makes a new one of this size under a temporary name. */
+  Shortage create(DiskDirectory directory, PieceKey key, String temporary, int bytes, Claim claim)
       throws IOException {
-    int flags = LibC.O_RDWR | LibC.O_CREAT | FilesAt.O_NOFOLLOW;
-    int usage = FilesAt.open(directory.descriptor, DiskDirectory.USAGE, flags, 0600);
-    try {
-      if (LibC.INSTANCE.flock(usage, LOCK_EX) < 0) {
-        throw FilesAt.failure();
-      }
-      long[] used = load(directory, usage);
-      int number = Integer.parseInt(temporary.substring(0, 2), 16);
+    try (Usage usage = Usage.lock(directory, boot)) {
       FileStat old = FilesAt.statIfThere(directory.descriptor, key.file());
       if (old != null) {
-        directory.remove(key.file());
-        used[number] = Math.max(0, used[number] - old.size());
+        usage.remove(key.file(), old.size());
       }
-      boolean fits = makeRoom(directory, used, bytes, key, since);
-      used[number] += fits ? bytes : 0;
-      store(usage, used);
-      return fits ? create(directory, number, temporary, bytes) : -1;
-    } finally {
-      LibC.INSTANCE.flock(usage, LOCK_UN); // a child process may share the descriptor
-      LibC.INSTANCE.close(usage);
+      Shortage shortage = makeRoom(directory, usage, bytes, key, claim);
+      if (shortage == Shortage.NONE) {
+        usage.add(temporary, bytes);
+      }
+      usage.store();
+      if (shortage == Shortage.NONE) {
+        directory.create(temporary, bytes);
+      }
+      return shortage;
     }
   }
 
-  /** The file gets its size now, so that a count meanwhile finds it. */
-  private static int create(DiskDirectory directory, int number, String path, int bytes)
-      throws IOException {
-    if (FilesAt.statIfThere(directory.descriptor, DiskDirectory.subdirectory(number)) == null) {
-      FilesAt.makeDirectory(directory.descriptor, DiskDirectory.subdirectory(number), 0700);
+  /** What the directory may have before it takes a piece of this size. */
+  private List<Limit> limits(DiskDirectory directory, Usage usage, int bytes) throws IOException {
+    List<Limit> all = new ArrayList<>();
+    if (mostBytes != 0) {
+      all.add(new Limit(Shortage.SIZE, Unit.BYTES, mostBytes));
     }
-    int flags = LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL;
-    int file = FilesAt.open(directory.descriptor, path, flags, 0600);
-    int unused = LibC.INSTANCE.ftruncate(file, bytes); // the write reports a failure
-    return file;
+    for (Supply supply : supplies.of(directory.descriptor)) {
+      long used = usage.of(supply.unit());
+      all.add(new Limit(supply.name(), supply.unit(), supply.leavingReserve(used)));
+      if (mostBytes == 0) {
+        Shortage name = supply.unit() == Unit.BYTES ? Shortage.SIZE : supply.name();
+        all.add(new Limit(name, supply.unit(), supply.half(used)));
+      }
+    }
+    Hidden known = hidden;
+    if (environment.timeOfDay().isBefore(known.until)) {
+      all.addAll(known.limits);
+    }
+    all.replaceAll(
+        one -> new Limit(one.name, one.unit, one.most - (one.unit == Unit.BYTES ? bytes : 1)));
+    return all;
   }
 
-  private boolean makeRoom(
-      DiskDirectory directory, long[] used, int bytes, PieceKey key, Instant since)
+  private static Shortage exceeded(List<Limit> limits, Usage usage) {
+    return limits.stream()
+        .filter(limit -> usage.of(limit.unit) > limit.most)
+        .map(Limit::name)
+        .findFirst()
+        .orElse(Shortage.NONE);
+  }
+
+  private Shortage makeRoom(
+      DiskDirectory directory, Usage usage, int bytes, PieceKey key, Claim claim)
       throws IOException {
-    FilesystemStat disk = FilesystemStat.of(directory.descriptor);
-    long room = disk.availableBytes() + Arrays.stream(used).sum();
-    long limit =
-        mostBytes == 0
-            ? room / 2
-            : Math.min(mostBytes, room - Math.min(LEFT_FREE_BYTES, disk.bytes() / 20));
+    List<Limit> limits = limits(directory, usage, bytes);
     Instant now = environment.timeOfDay();
-    boolean searches = now.isAfter(searchedInVain.getOrDefault(since, Instant.MIN));
+    if (limits.stream().anyMatch(limit -> limit.most < 0)
+        || now.isBefore(searchedInVain.getOrDefault(claim.hostsSince(), Instant.MIN))) {
+      return exceeded(limits, usage);
+    }
+    String prefix = "/" + key.prefix();
     int first = environment.random().nextInt(SUBDIRECTORIES);
-    for (int searched = 0; Arrays.stream(used).sum() + bytes > limit; searched++) {
-      if (!searches || bytes > limit) {
-        return false;
-      }
+    for (int searched = 0; exceeded(limits, usage) != Shortage.NONE; searched++) {
       if (searched == SUBDIRECTORIES) {
-        searchedInVain.put(since, now.plus(SEARCH_PAUSE));
-        return false;
+        searchedInVain.put(claim.hostsSince(), now.plus(SEARCH_PAUSE));
+        break;
       }
-      String own = "/" + key.prefix();
-      int number = (first + searched) % SUBDIRECTORIES;
-      used[number] =
-          count(
-              directory,
-              number,
-              (file, last) ->
-                  last.isBefore(since)
-                      && (!file.contains(own) || last.isBefore(now.minus(KEPT_FOR_ITS_ORIGIN))));
-    }
-    return true;
-  }
-
-  /** Returns the bytes that stay. */
-  private static long count(DiskDirectory directory, int number, BiPredicate<String, Instant> goes)
-      throws IOException {
-    long bytes = 0;
-    for (Map.Entry<String, FileStat> piece : directory.pieces(number).entrySet()) {
-      if (goes.test(piece.getKey(), piece.getValue().modified())) {
-        directory.remove(piece.getKey());
-      } else {
-        bytes += piece.getValue().size();
+      for (var piece : usage.list((first + searched) % SUBDIRECTORIES).entrySet()) {
+        Instant used = piece.getValue().modified();
+        if (piece.getKey().contains(prefix)
+            ? isIdleOfSameOrigin(directory, piece.getKey(), used, claim)
+            : used.isBefore(claim.began())) {
+          usage.remove(piece.getKey(), piece.getValue().size());
+        }
       }
     }
-    return bytes;
+    return exceeded(limits, usage);
   }
 
-  private long[] load(DiskDirectory directory, int usage) throws IOException {
-    long[] used = new long[SUBDIRECTORIES];
-    long memory = Memory.allocate(USAGE_BYTES);
-    try {
-      boolean valid =
-          LibC.INSTANCE.pread(usage, memory, USAGE_BYTES, 0) == USAGE_BYTES
-              && Memory.getLong(memory + SUM) == boot + PieceFiles.checksum(memory, SUM);
-      for (int number = 0; number < SUBDIRECTORIES; number++) {
-        used[number] =
-            valid
-                ? Memory.getLong(memory + (long) number * Long.BYTES)
-                : count(directory, number, (file, last) -> false);
-      }
-      return used;
-    } finally {
-      Memory.free(memory);
+  private boolean isIdleOfSameOrigin(
+      DiskDirectory directory, String piece, Instant used, Claim claim) throws IOException {
+    if (!used.isBefore(claim.hostsSince())) {
+      return false;
+    }
+    Instant dayAgo = environment.timeOfDay().minus(KEPT_FOR_ITS_ORIGIN);
+    if (used.isBefore(claim.began()) && used.isBefore(dayAgo)) {
+      return true;
+    }
+    OptionalLong lot = directory.lotOf(piece);
+    return lot.isEmpty() || !claim.keeps().test(lot.getAsLong());
+  }
+
+  /** Frees the reserves that other files have begun to use. Returns for which pieces have gone. */
+  Shortage giveWay(DiskDirectory directory) throws IOException {
+    if (supplies.of(directory.descriptor).stream().noneMatch(Supply::isShort)) {
+      return Shortage.NONE;
+    }
+    try (Usage usage = Usage.lock(directory, boot)) {
+      return shrink(usage, reserves(directory, usage));
     }
   }
 
-  private void store(int usage, long[] used) throws IOException {
-    long memory = Memory.allocate(USAGE_BYTES);
-    try {
-      for (int number = 0; number < SUBDIRECTORIES; number++) {
-        Memory.putLong(memory + (long) number * Long.BYTES, used[number]);
+  /** Of the supplies that are short. */
+  private List<Limit> reserves(DiskDirectory directory, Usage usage) throws IOException {
+    return supplies.of(directory.descriptor).stream()
+        .filter(Supply::isShort)
+        .map(one -> new Limit(one.name(), one.unit(), one.leavingReserve(usage.of(one.unit()))))
+        .toList();
+  }
+
+  /**
+   * The filesystem has refused a piece. If no supply explains that, as with the quotas of ZFS, the
+   * directory gives up an eighth of its bytes and inodes, and stays at that size for a while.
+   */
+  void onRefused(DiskDirectory directory, Shortage cause) throws IOException {
+    try (Usage usage = Usage.lock(directory, boot)) {
+      List<Limit> limits = reserves(directory, usage);
+      if (limits.isEmpty() && usage.of(Unit.INODES) > 0) {
+        limits =
+            List.of(
+                new Limit(cause, Unit.BYTES, usage.of(Unit.BYTES) * 7 / 8),
+                new Limit(cause, Unit.INODES, usage.of(Unit.INODES) * 7 / 8));
+        hidden = new Hidden(limits, environment.timeOfDay().plus(HIDDEN_LIMIT));
       }
-      Memory.putLong(memory + SUM, boot + PieceFiles.checksum(memory, SUM));
-      if (LibC.INSTANCE.pwrite(usage, memory, USAGE_BYTES, 0) < 0) {
-        throw FilesAt.failure();
-      }
-    } finally {
-      Memory.free(memory);
+      var unused = shrink(usage, limits);
     }
+  }
+
+  /**
+   * Each subdirectory is a random sample of all pieces. So its older half stands for the least
+   * recently used ones, and no waiting program needs a search of the whole directory.
+   */
+  private Shortage shrink(Usage usage, List<Limit> limits) throws IOException {
+    Shortage cause = exceeded(limits, usage);
+    long before = usage.of(Unit.INODES);
+    int number = environment.random().nextInt(SUBDIRECTORIES);
+    for (int inVain = 0; inVain < SUBDIRECTORIES && mayShrink(usage, limits); inVain++) {
+      number = (number + 1) % SUBDIRECTORIES;
+      for (var piece : olderHalf(usage.list(number))) {
+        if (mayShrink(usage, limits)) {
+          usage.remove(piece.getKey(), piece.getValue().size());
+          inVain = -1;
+        }
+      }
+    }
+    if (usage.of(Unit.INODES) == before) {
+      return Shortage.NONE;
+    }
+    usage.store();
+    return cause;
+  }
+
+  private static boolean mayShrink(Usage usage, List<Limit> limits) {
+    return usage.of(Unit.INODES) > 0 && exceeded(limits, usage) != Shortage.NONE;
+  }
+
+  /** Without the pieces that are being written. */
+  private List<Map.Entry<String, FileStat>> olderHalf(Map<String, FileStat> pieces) {
+    Instant ended = environment.timeOfDay().minus(LONGEST_WRITE);
+    return pieces.entrySet().stream()
+        .filter(
+            one -> !PieceKey.isTemporary(one.getKey()) || one.getValue().modified().isBefore(ended))
+        .sorted(Comparator.comparing(one -> one.getValue().modified()))
+        .limit((pieces.size() + 1) / 2)
+        .toList();
   }
 }

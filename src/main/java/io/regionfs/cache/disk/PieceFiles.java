@@ -3,10 +3,12 @@ package io.regionfs.cache.disk;
 import static io.regionfs.cache.disk.PieceBuffer.BLOCK_BYTES;
 import static io.regionfs.cache.disk.PieceBuffer.CHUNK_BYTES;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.Syscalls;
+import io.regionfs.posix.SystemCallException;
 import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -39,9 +41,14 @@ public final class PieceFiles implements PieceStore {
 
   /** Does not touch the disk. */
   public PieceFiles(Environment environment, DiskOptions options) throws IOException {
+    this(environment, options, Supply::of);
+  }
+
+  PieceFiles(Environment environment, DiskOptions options, Supply.Source supplies)
+      throws IOException {
     this.environment = environment;
     this.directory = options.directory();
-    this.room = new DiskRoom(environment, options.mostBytes());
+    this.room = new DiskRoom(environment, options.mostBytes(), supplies);
   }
 
   @Override
@@ -98,24 +105,52 @@ public final class PieceFiles implements PieceStore {
   }
 
   @Override
-  public boolean write(PieceKey key, PieceBuffer piece, Instant since) throws IOException {
+  public void prepare() throws IOException {
+    DiskDirectory.make(directory).close();
+  }
+
+  @Override
+  public Shortage giveWay() throws IOException {
+    try (DiskDirectory top = DiskDirectory.openIfThere(directory)) {
+      return top == null ? Shortage.NONE : room.giveWay(top);
+    }
+  }
+
+  @Override
+  public Shortage write(PieceKey key, PieceBuffer piece, Claim claim) throws IOException {
+    try (DiskDirectory top = DiskDirectory.make(directory)) {
+      try {
+        return write(top, key, piece, claim);
+      } catch (SystemCallException e) {
+        if (e.errno() != Errno.EDQUOT.code() && e.errno() != Errno.ENOSPC.code()) {
+          throw e;
+        }
+        Shortage cause = e.errno() == Errno.EDQUOT.code() ? Shortage.QUOTA : Shortage.SPACE;
+        room.onRefused(top, cause);
+        return cause;
+      }
+    }
+  }
+
+  private Shortage write(DiskDirectory top, PieceKey key, PieceBuffer piece, Claim claim)
+      throws IOException {
     String path = key.file();
     String temporary = path + "." + Long.toHexString(environment.random().nextLong());
-    try (DiskDirectory top = DiskDirectory.make(directory)) {
-      int file = room.create(top, key, temporary, piece.bytes(), since);
-      if (file < 0) {
-        return false;
-      }
-      try {
-        write(file, key, piece);
-        FilesAt.rename(top.descriptor, temporary, top.descriptor, path, true);
-        return true;
-      } catch (IOException e) {
-        top.remove(temporary);
-        throw e;
-      } finally {
-        close(file);
-      }
+    Shortage shortage = room.create(top, key, temporary, piece.bytes(), claim);
+    if (shortage != Shortage.NONE) {
+      return shortage;
+    }
+    int file = FilesAt.open(top.descriptor, temporary, LibC.O_WRONLY | FilesAt.O_NOFOLLOW, 0);
+    try {
+      top.setLot(temporary, claim.lot());
+      write(file, key, piece);
+      FilesAt.rename(top.descriptor, temporary, top.descriptor, path, true);
+      return Shortage.NONE;
+    } catch (IOException e) {
+      top.remove(temporary);
+      throw e;
+    } finally {
+      close(file);
     }
   }
 

@@ -19,6 +19,10 @@ public record PieceKey(String origin, String path, int piece, String version) {
 
   static final int DIGEST_BYTES = 32;
 
+  static boolean isTemporary(String file) {
+    return !file.endsWith(".regionfs");
+  }
+
   /** What the names of all pieces of the origin begin with. */
   String prefix() {
     return HexFormat.of().formatHex(digest(origin), 0, 4);

@@ -2,7 +2,6 @@ package io.regionfs.cache.disk;
 
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Instant;
 
 /** The pieces on a disk. Any call may block for ever. Safe for use by many threads. */
 public interface PieceStore {
@@ -20,10 +19,12 @@ public interface PieceStore {
   /** Fills the buffer's range. */
   Found read(PieceKey key, PieceBuffer range) throws IOException;
 
-  /**
-   * Returns false if there is no room.
-   *
-   * @param since when the piece's cache began. What has been used since then stays
-   */
-  boolean write(PieceKey key, PieceBuffer piece, Instant since) throws IOException;
+  /** Returns why there is no room for the piece, or {@link Shortage#NONE}. */
+  Shortage write(PieceKey key, PieceBuffer piece, Claim claim) throws IOException;
+
+  /** Makes the directory, so that a wrong one shows before the first piece. */
+  void prepare() throws IOException;
+
+  /** Removes pieces if other files need their room. Returns why, or {@link Shortage#NONE}. */
+  Shortage giveWay() throws IOException;
 }

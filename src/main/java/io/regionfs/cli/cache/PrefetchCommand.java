@@ -18,7 +18,8 @@ import picocli.CommandLine.Parameters;
       "Load sealed files into the free memory of hosts.",
       "%nThe hosts fetch from each other, so a file's home sends it about once. Programs then read"
           + " and map the files as fast as in tmpfs. The memory is given back when other files"
-          + " need it.%n"
+          + " need it. With --disk-cache, the files of caches are also stored on the hosts' disks,"
+          + " and need not fit into the memory.%n"
     },
     footerHeading = "%nExamples:%n",
     footer = {

@@ -82,16 +82,13 @@ final class ReplicaArguments {
     LinkedFiles links = new LinkedFiles();
     List<ReplicaRun.File> files =
         files(found, links, cluster.self() != null, denied::add, blocked::add);
-    long total = hosts.size() * files.stream().mapToLong(ReplicaRun.File::size).sum();
+    long total = files.stream().mapToLong(ReplicaRun.File::size).sum();
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
     List<ReplicaRun.Result> results;
     try (ProgressLine line = new ProgressLine(err)) {
       results =
           new ReplicaRun(node.control(), command, hosts, files)
-              .run(
-                  bytes ->
-                      line.show(
-                          () -> Sizes.format(bytes) + " of " + Sizes.format(total) + " " + done));
+              .run(now -> line.show(() -> progress(now, total, hosts.size(), done)));
     }
     json.print(
         new Results(results, blocked), out -> results.forEach(one -> out.println(line(one, done))));
@@ -212,11 +209,30 @@ final class ReplicaArguments {
     return new ReplicaRun.File(path.toString(), inMount, file.inode(), path.toFile().length());
   }
 
+  /**
+   * @param total the bytes of the files
+   */
+  private static String progress(ReplicaRun.Progress now, long total, int hosts, String done) {
+    String memory = Sizes.format(now.memoryBytes()) + " of " + Sizes.format(hosts * total);
+    return now.diskBytes() == 0
+        ? memory + " " + done
+        : "%s in memory, %s of %s on disks"
+            .formatted(memory, Sizes.format(now.diskBytes()), Sizes.format(total));
+  }
+
   private static String line(ReplicaRun.Result result, String done) {
     String rest =
         result.filesElsewhere() == 0
             ? ""
             : "; " + Counts.files(result.filesElsewhere()) + " on other hosts, for lack of room";
+    if (result.diskFiles() > 0) {
+      rest +=
+          "; %s with %s on the hosts' disks"
+              .formatted(Counts.files(result.diskFiles()), Sizes.format(result.diskBytes()));
+    }
+    if (result.filesOnlyOnDisks() > 0) {
+      rest += ", " + Counts.format(result.filesOnlyOnDisks()) + " of them only there";
+    }
     return "%s: %s with %s %s%s"
         .formatted(
             result.host(), Counts.files(result.files()), Sizes.format(result.bytes()), done, rest);

@@ -338,6 +338,7 @@ public final class MountCommand implements Callable<Integer> {
       return Node.succeed(node, launch, !afterCrash);
     }
     if (inBackground && node.disk() != null) { // an agent starts its node without the command
+      // The node itself mends the directory, or reports it as a trouble.
       DiskCacheCheck.beforeMount(node.disk().directory(), warning -> {});
     }
     return Node.start(node, launch, awaitsService ? SLOW_SERVICE : ServiceProbe.PATIENCE);

@@ -2,9 +2,9 @@ package io.regionfs.cli.options;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.cache.disk.DiskDirectory;
+import io.regionfs.cache.disk.Medium;
 import io.regionfs.doctor.Finding;
 import io.regionfs.model.Sizes;
-import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -41,7 +41,7 @@ public final class DiskCacheCheck {
   }
 
   private static Finding examineNow(Path directory) throws IOException {
-    Optional<String> refusal = DiskDirectory.refusal(directory, MountTable.now());
+    Optional<String> refusal = Medium.ofThisHost().refusal(directory);
     if (refusal.isPresent()) {
       return new Finding(
           NAME,

@@ -122,7 +122,7 @@ public record MountTable(List<Mount> mounts) {
    * Decodes a field. The kernel writes a blank or backslash as a backslash and three octal digits.
    * The bytes are UTF-8.
    */
-  private static String unescape(String field) {
+  public static String unescape(String field) {
     return NativeText.shown(bytesOf(field));
   }
 

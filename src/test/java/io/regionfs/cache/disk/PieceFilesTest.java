@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import io.regionfs.StoredState;
 import io.regionfs.cache.disk.PieceStore.Found;
 import io.regionfs.posix.Memory;
-import io.regionfs.posix.mounts.MountTable;
 import io.regionfs.posix.processes.Processes;
 import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
@@ -52,7 +51,7 @@ class PieceFilesTest {
   private boolean write(PieceFiles store, PieceKey key) {
     try (PieceBuffer piece = new PieceBuffer(BYTES, 0, BYTES)) {
       Memory.put(piece.addressOf(0), bytes, 0, BYTES);
-      return store.write(key, piece, began);
+      return store.write(key, piece, new Claim(0, began, began, lot -> true)) == Shortage.NONE;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -169,22 +168,20 @@ class PieceFilesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({
-    "tmpfs, tmpfs, memory",
-    "nfs4, server:/home, network",
-    "lustre, 10.0.0.1@o2ib:/scratch, network",
-    "fuse, mfs#master:9421, network",
-    "xfs, /dev/nvme0n1, "
-  })
-  void onlyADiskOfThisHostIsAccepted(String type, String source, String reason) throws IOException {
-    MountTable mounts =
-        new MountTable(List.of(new MountTable.Mount("0:1", Path.of("/"), type, source, "")));
-    var refusal = DiskDirectory.refusal(directory.resolve("not/yet"), mounts);
-    if (reason == null) {
-      assertThat(refusal).isEmpty();
-    } else {
-      assertThat(refusal.orElseThrow()).contains(reason, type);
-    }
+  @CsvSource({"1777, 1777", "2770, 2770", "775, 775", "755, 755", "700, 700"})
+  void newDirectoriesServeTheUsersOfTheirParent(String ofParent, String expected)
+      throws IOException {
+    Files.setAttribute(directory, "unix:mode", Integer.parseInt(ofParent, 8));
+    Path named = directory.resolve("new/cache");
+    new PieceFiles(SystemEnvironment.ofProcess(), new DiskOptions(named, 0)).prepare();
+
+    assertThat(modeOf(directory.resolve("new"))).isEqualTo(expected);
+    assertThat(modeOf(named)).isEqualTo(expected);
+    assertThat(modeOf(named.resolve(own().getFileName()))).endsWith("700");
+  }
+
+  private static String modeOf(Path file) throws IOException {
+    return Integer.toOctalString((Integer) Files.getAttribute(file, "unix:mode") & 07777);
   }
 
   @Test
