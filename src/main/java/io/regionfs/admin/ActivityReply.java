@@ -31,6 +31,9 @@ public record ActivityReply(
    *     {@code copyBytes}
    * @param cachedFiles how many cached replicas it has, with {@code cachedBytes} of otherwise free
    *     memory
+   * @param cacheReadBytes the part of {@code readBytes} that is from caches with an origin
+   * @param diskReadBytes that it reads from its disk cache, for any host
+   * @param loadedBytes that it reads from origins, for any host
    */
   public record Host(
       long id,
@@ -54,6 +57,9 @@ public record ActivityReply(
       Requests others,
       long readBytes,
       long writtenBytes,
+      long cacheReadBytes,
+      long diskReadBytes,
+      long loadedBytes,
       List<FileMemory> largest)
       implements Json.Sparse {
     private static final Set<String> ALWAYS = Set.of("id", "name", "address", "state");
@@ -88,6 +94,9 @@ public record ActivityReply(
           others,
           readBytes,
           writtenBytes,
+          cacheReadBytes,
+          diskReadBytes,
+          loadedBytes,
           List.of());
     }
 

@@ -104,7 +104,14 @@ record NodeAdministration(
                 parts.cached(),
                 parts.replicator(),
                 parts.traffic(),
-                () -> parts.caches().withLoadedBytes(parts.originFiles().allCounts()),
+                new NodeActivity.CacheUses(
+                    () -> parts.caches().withLoadedBytes(parts.originFiles().allCounts()),
+                    () ->
+                        parts
+                            .originFiles()
+                            .totals()
+                            .setLoadedBytes(parts.caches().loadedBytes())
+                            .build()),
                 trouble));
     dispatcher.connectActivity(own);
     var unused = peers.freshNodes(); // status needs a list also while the service is away

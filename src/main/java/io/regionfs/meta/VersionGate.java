@@ -31,6 +31,7 @@ public final class VersionGate {
           new Row(10, "CacheOptions.immutable", Until.REFUSED, "an immutable cache"),
           new Row(10, "ListQuery.only_new", Until.REFUSED, "a copy of a cache's new files"),
           new Row(10, "Open.mapper", Until.UNUSED, "the mark for a lost host's mappings"),
+          new Row(10, "Query.paths_of", Until.REFUSED, "the present path of a file"),
           new Row(10, WRITE_BACK, Until.REFUSED, "a write-back on all hosts"));
 
   /** The last {@link Revision} that the previous release knows. */

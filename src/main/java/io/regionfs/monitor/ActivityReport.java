@@ -22,6 +22,7 @@ import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -63,13 +64,14 @@ public final class ActivityReport implements AutoCloseable {
   /** Asks all living nodes. */
   public ActivityReply now(HostMessages.ActivityRequest request) {
     int files = number(request.files(), 20);
-    List<ClusterActivity.Host> hosts =
+    List<ClusterActivity.Host> answers =
         ask(
             ActivityQuery.newBuilder()
                 .setSeconds(number(request.seconds(), 1))
                 .setMostFiles(files)
                 .build());
     NodeStatus.Service service = metadata.get();
+    List<ClusterActivity.Host> hosts = withPresentNames(answers, service);
     ClusterHealth health = health(hosts, service, List.of(), files);
     return new ActivityReply(
         System.currentTimeMillis(),
@@ -99,7 +101,13 @@ public final class ActivityReport implements AutoCloseable {
       NodeStatus.Service service, List<NodeId> counted, Supplier<List<ClusterNode>> listing) {
     List<ClusterNode> nodes = service.reachable() ? listing.get() : peers.lastNodes();
     ActivityQuery query = ActivityQuery.newBuilder().setMostBusyFiles(HOT_FILES).build();
-    return health(cluster.ask(nodes, query), service, counted, HOT_FILES);
+    return health(
+        withPresentNames(cluster.ask(nodes, query), service), service, counted, HOT_FILES);
+  }
+
+  private List<ClusterActivity.Host> withPresentNames(
+      List<ClusterActivity.Host> hosts, NodeStatus.Service service) {
+    return PresentNames.in(hosts, inodes -> service.reachable() ? peers.pathsOf(inodes) : Map.of());
   }
 
   private ClusterHealth health(
@@ -203,6 +211,9 @@ public final class ActivityReport implements AutoCloseable {
         requests(now.getOthers()),
         (long) now.getReadBytes(),
         (long) now.getWrittenBytes(),
+        (long) now.getCacheReadBytes(),
+        (long) now.getDiskReadBytes(),
+        (long) now.getLoadedBytes(),
         activity.getLargestList().stream().map(ActivityReport::memory).toList());
   }
 

@@ -20,10 +20,14 @@ record HotFiles(ClusterActivity cluster, KnownPeers peers) {
 
   private record Used(String host, FileUse file) {
     double weight() {
-      return (file.getReads() + file.getWrites() + file.getOpens()) * REQUEST_BYTES
-          + file.getReadBytes()
-          + file.getWrittenBytes();
+      return weightOf(file);
     }
+  }
+
+  static double weightOf(FileUse file) {
+    return (file.getReads() + file.getWrites() + file.getOpens()) * REQUEST_BYTES
+        + file.getReadBytes()
+        + file.getWrittenBytes();
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.regionfs.monitor;
 
+import com.google.protobuf.ByteString;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.FsException;
@@ -9,6 +10,7 @@ import io.regionfs.proto.FileGroups;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -76,6 +78,15 @@ public final class KnownPeers {
       return impatient.blockedPaths();
     } catch (FsException e) {
       return BlockedPaths.getDefaultInstance();
+    }
+  }
+
+  /** As {@link MetadataClient#pathsOf}; empty if the service does not answer this. */
+  Map<Long, ByteString> pathsOf(List<Long> inodes) {
+    try {
+      return impatient.pathsOf(inodes);
+    } catch (FsException e) {
+      return Map.of();
     }
   }
 

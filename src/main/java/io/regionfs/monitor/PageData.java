@@ -102,6 +102,9 @@ public final class PageData implements WebPage.Source, AutoCloseable {
     columns.put("readMicros", column(points, s -> s.getReads().getMeanMicros()));
     columns.put("writeMicros", column(points, s -> s.getWrites().getMeanMicros()));
     columns.put("usedBytes", column(points, ActivitySample::getUsedBytes));
+    columns.put("cacheReadBytes", column(points, ActivitySample::getCacheReadBytes));
+    columns.put("diskReadBytes", column(points, ActivitySample::getDiskReadBytes));
+    columns.put("loadedBytes", column(points, ActivitySample::getLoadedBytes));
     return columns;
   }
 

@@ -9,6 +9,8 @@ import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.Reply;
 import io.regionfs.fuse.protocol.ReplyLayout.Entry;
 import io.regionfs.fuse.protocol.Request;
+import io.regionfs.fuse.protocol.RequestLayout.Rename;
+import io.regionfs.fuse.protocol.RequestLayout.Rename2;
 import io.regionfs.posix.Memory;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.AfterEach;
@@ -34,10 +36,13 @@ class MountActivityTest {
     int length = builder.into(buffer);
     request.received(length);
     byte[] name = activity.nameIn(request);
-    Memory.fill(
-        buffer.address() + RequestBuilder.HEADER_BYTES,
-        length - RequestBuilder.HEADER_BYTES,
-        (byte) 0xFF);
+    int names =
+        switch (request.opcode()) {
+          case Opcode.RENAME -> Rename.NAMES;
+          case Opcode.RENAME2 -> Rename2.NAMES;
+          default -> RequestBuilder.HEADER_BYTES;
+        };
+    Memory.fill(buffer.address() + names, length - names, (byte) 0xFF);
     reply.begin(UNIQUE);
     reply.clear(Entry.END);
     reply.int64(Entry.NODE, found);
@@ -53,6 +58,19 @@ class MountActivityTest {
     serve(new RequestBuilder(Opcode.LOOKUP, UNIQUE, ROOT).string("absent"), 0);
     assertThat(activity.names().path(13)).isNull();
     assertThat(activity.requests().of(Opcode.LOOKUP).count()).isEqualTo(3);
+  }
+
+  @Test
+  void namesFollowRenamesAndExchanges() {
+    serve(new RequestBuilder(Opcode.LOOKUP, UNIQUE, ROOT).string("a"), 12);
+    serve(new RequestBuilder(Opcode.LOOKUP, UNIQUE, ROOT).string("b"), 13);
+    serve(new RequestBuilder(Opcode.RENAME, UNIQUE, ROOT).int64(ROOT).string("a").string("c"), 0);
+    assertThat(activity.names().path(12)).asString(StandardCharsets.UTF_8).isEqualTo("/c");
+
+    RequestBuilder exchange = new RequestBuilder(Opcode.RENAME2, UNIQUE, ROOT);
+    serve(exchange.int64(ROOT).int32(2, 0).string("b").string("c"), 0);
+    assertThat(activity.names().path(12)).asString(StandardCharsets.UTF_8).isEqualTo("/b");
+    assertThat(activity.names().path(13)).asString(StandardCharsets.UTF_8).isEqualTo("/c");
   }
 
   @Test

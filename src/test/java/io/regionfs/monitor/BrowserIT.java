@@ -84,6 +84,7 @@ class BrowserIT {
           .contains("Reads/s", "Read throughput", ">75%<", "host-2; cached at host-1")
           .contains(
               ">90%<", ">3 MiB<", "class=\"cached named\"", "256 MiB free", "✕ failing", ">5 min<")
+          .contains(">from memory<", ">from disks<", ">from origins<")
           .doesNotContain("Read/s", "<img", "does not answer: what you see", ">33%<");
       assertThat(html)
           .containsSubsequence(">Caches<", ">Persisted directories<", ">Hosts and their");

@@ -5,6 +5,7 @@ import io.regionfs.admin.CacheUse;
 import io.regionfs.admin.Json;
 import io.regionfs.admin.Persisted;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -105,26 +106,11 @@ final class CannedData implements WebPage.Source {
       times.add(1_800_000_000L + 10L * i);
       values.add(i);
     }
-    Map<String, Object> host =
-        Map.of(
-            "time",
-            times,
-            "reads",
-            values,
-            "writes",
-            values,
-            "others",
-            values,
-            "readBytes",
-            values,
-            "writtenBytes",
-            values,
-            "readMicros",
-            values,
-            "writeMicros",
-            values,
-            "usedBytes",
-            values);
+    Map<String, Object> host = new HashMap<>(Map.of("time", times));
+    List.of("reads", "writes", "others", "readBytes", "writtenBytes", "readMicros", "writeMicros")
+        .forEach(column -> host.put(column, values));
+    List.of("usedBytes", "cacheReadBytes", "diskReadBytes", "loadedBytes")
+        .forEach(column -> host.put(column, values));
     return Json.write(Map.of("host-1", host));
   }
 }

@@ -136,6 +136,7 @@ final class TopTable {
             count(hosts.stream().mapToDouble(host -> host.writes().rate()).sum()),
             Sizes.format(sum(hosts, Host::writtenBytes)),
             count(hosts.stream().mapToDouble(host -> host.others().rate()).sum())));
+    cacheSources(hosts);
     if (sum(hosts, Host::pageCacheHits) + sum(hosts, Host::pageCacheMisses) > 0) {
       plain(
           "Page cache since the mounts began: "
@@ -149,6 +150,18 @@ final class TopTable {
       remedies(trouble).forEach(remedy -> sentence("     -> ", remedy, Style.TROUBLE));
     }
     plain("");
+  }
+
+  /** A keeper loads for the programs of all hosts, so only the cluster's sums can be compared. */
+  private void cacheSources(List<Host> hosts) {
+    long disks = sum(hosts, Host::diskReadBytes);
+    long origins = sum(hosts, Host::loadedBytes);
+    long memory = Math.max(0, sum(hosts, Host::cacheReadBytes) - disks - origins);
+    if (memory + disks + origins > 0) {
+      plain(
+          "Caches per second: %s from memory, %s from disks, %s from origins"
+              .formatted(Sizes.format(memory), Sizes.format(disks), Sizes.format(origins)));
+    }
   }
 
   static String problem(NodeStatus.Trouble trouble) {

@@ -9,9 +9,12 @@ import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.Create;
 import io.regionfs.fuse.protocol.RequestLayout.Header;
 import io.regionfs.fuse.protocol.RequestLayout.Mkdir;
+import io.regionfs.fuse.protocol.RequestLayout.Rename;
+import io.regionfs.fuse.protocol.RequestLayout.Rename2;
 import io.regionfs.fuse.protocol.RequestLayout.Write;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import java.util.Arrays;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 public final class MountActivity {
   private static final int TYPE_BITS = 0170000;
   private static final int DIRECTORY = 0040000;
+  private static final int RENAME_EXCHANGE = 2;
 
   private final RequestCounts requests = new RequestCounts();
   private final BusyFiles files = new BusyFiles(System::nanoTime);
@@ -43,8 +47,9 @@ public final class MountActivity {
   }
 
   /**
-   * The name that a request looks up or creates; null if it does neither. To be called before the
-   * request is served: some transports put the reply where the name is. Never throws.
+   * The name that a request looks up or creates; null if it does neither. Of a rename, both names
+   * with a NUL between them. To be called before the request is served: some transports put the
+   * reply where the name is. Never throws.
    */
   public byte @Nullable [] nameIn(Request in) {
     if (in.length() < Header.BYTES) {
@@ -55,11 +60,18 @@ public final class MountActivity {
         case Opcode.LOOKUP -> in.string(Header.BYTES);
         case Opcode.CREATE -> in.string(Create.NAME);
         case Opcode.MKDIR -> in.string(Mkdir.NAME);
+        case Opcode.RENAME -> bothNames(in, Rename.NAMES);
+        case Opcode.RENAME2 -> bothNames(in, Rename2.NAMES);
         default -> null;
       };
     } catch (FsException e) {
       return null; // it has no name, and will be refused
     }
+  }
+
+  private static byte[] bothNames(Request in, int at) {
+    int first = in.string(at).length + 1;
+    return in.bytes(at, first + in.string(at + first).length);
   }
 
   /**
@@ -84,6 +96,11 @@ public final class MountActivity {
       }
       case Opcode.OPEN -> files.opened(in.node().value());
       case Opcode.WRITE -> files.written(in.node().value(), in.int32(Write.SIZE));
+      case Opcode.RENAME, Opcode.RENAME2 -> {
+        if (name != null) {
+          renamed(in, name);
+        }
+      }
       default -> {
         if (name != null && name.length > 0) {
           named(in, name, out);
@@ -98,6 +115,19 @@ public final class MountActivity {
       boolean directory = (out.sentInt32(Entry.ATTR + Attr.MODE) & TYPE_BITS) == DIRECTORY;
       names.found(inode, directory, in.node().value(), name);
     }
+  }
+
+  private void renamed(Request in, byte[] both) {
+    int end = 0;
+    while (both[end] != 0) {
+      end++;
+    }
+    names.renamed(
+        in.node().value(),
+        Arrays.copyOf(both, end),
+        in.inode(Rename.NEW_PARENT).value(),
+        Arrays.copyOfRange(both, end + 1, both.length),
+        in.opcode() == Opcode.RENAME2 && (in.int32(Rename2.FLAGS) & RENAME_EXCHANGE) != 0);
   }
 
   private static boolean isDots(byte[] name) {

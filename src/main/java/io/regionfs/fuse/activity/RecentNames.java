@@ -28,15 +28,20 @@ public final class RecentNames {
 
   private final AtomicReferenceArray<@Nullable Named> files = new AtomicReferenceArray<>(MOST);
 
+  /** The same by their names, because a rename names no inode. */
+  private final AtomicReferenceArray<@Nullable Named> byName = new AtomicReferenceArray<>(MOST);
+
   /** Paths that were asked for: a file may be in use for longer than its name is kept. */
   private final Map<Long, byte[]> shown = BoundedMap.lru(MOST_SHOWN);
 
   private static final class Named {
     private final long inode;
+    private final boolean isDirectory;
     private final long parent;
     private final byte[] name;
 
-    private Named(long inode, long parent, byte[] name) {
+    private Named(long inode, boolean isDirectory, long parent, byte[] name) {
+      this.isDirectory = isDirectory;
       this.inode = inode;
       this.parent = parent;
       this.name = name;
@@ -47,7 +52,40 @@ public final class RecentNames {
    * @param name not copied
    */
   void found(long inode, boolean isDirectory, long parent, byte[] name) {
-    (isDirectory ? directories : files).set(slot(inode), new Named(inode, parent, name));
+    Named named = new Named(inode, isDirectory, parent, name);
+    (isDirectory ? directories : files).set(slot(inode), named);
+    byName.set(slot(parent, name), named);
+  }
+
+  /**
+   * A file that the rename has replaced keeps its name.
+   *
+   * @param exchange whether that file has got the old name instead
+   */
+  void renamed(long parent, byte[] name, long newParent, byte[] newName, boolean exchange) {
+    Named moved = take(parent, name);
+    Named other = take(newParent, newName);
+    if (moved != null) {
+      found(moved.inode, moved.isDirectory, newParent, newName);
+    }
+    if (other != null && exchange) {
+      found(other.inode, other.isDirectory, parent, name);
+    }
+  }
+
+  private @Nullable Named take(long parent, byte[] name) {
+    int slot = slot(parent, name);
+    Named named = byName.get(slot);
+    return named != null
+            && named.parent == parent
+            && Arrays.equals(named.name, name)
+            && byName.compareAndSet(slot, named, null)
+        ? named
+        : null;
+  }
+
+  private static int slot(long parent, byte[] name) {
+    return slot(parent * SPREAD + Arrays.hashCode(name));
   }
 
   private static int slot(long inode) {

@@ -809,6 +809,13 @@ public final class MetadataClient implements Metadata {
     return ask(query).getOpened().getAttributesList().stream().map(Messages::attributes).toList();
   }
 
+  /** The paths of those inodes that have a name and are not delegated, without a recall. */
+  public Map<Long, ByteString> pathsOf(Collection<Long> inodes) {
+    return ask(Query.newBuilder().setPathsOf(InodeList.newBuilder().addAllInodes(inodes)))
+        .getPaths()
+        .getPathsMap();
+  }
+
   /** The directories that evict. */
   public List<EvictingDirectory> evictingDirectories() {
     return ask(Query.newBuilder().setEvictingDirectories(PING))

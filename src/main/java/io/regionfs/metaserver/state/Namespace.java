@@ -424,6 +424,7 @@ public final class Namespace {
                 mutations.census().count(query.getFileCounts(), inodes, nodes), inodes);
         case CACHES_AFTER -> caches.list(query.getCachesAfter());
         case BLOCKED_PATHS -> BlockedTrees.list(inodes, nodes);
+        case PATHS_OF -> InodePaths.of(query.getPathsOf(), inodes);
         case FILES_AT -> FileCensus.list(query.getFilesAt(), inodes);
         default -> queries.answer(query);
       };

@@ -3,6 +3,7 @@ package io.regionfs.monitor.activity;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.fuse.activity.Latencies;
 import io.regionfs.proto.ActivitySample;
+import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.Requests;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -10,6 +11,7 @@ import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToLongFunction;
 
 /**
  * Makes rates of the counters of a node: of the last seconds, and in steps of ten seconds of the
@@ -26,6 +28,7 @@ final class ActivityLog {
    *
    * @param nanos the moment, as {@link System#nanoTime}
    * @param usedBytes memory that files use at this moment
+   * @param caches of all caches with an origin together
    */
   record Counters(
       long nanos,
@@ -34,7 +37,8 @@ final class ActivityLog {
       Latencies others,
       long readBytes,
       long writtenBytes,
-      long usedBytes) {}
+      long usedBytes,
+      CacheCounts caches) {}
 
   private record Step(long endNanos, ActivitySample rates) {}
 
@@ -99,7 +103,15 @@ final class ActivityLog {
         .setOthers(requests(end.others.minus(start.others), duration))
         .setReadBytes((float) ((end.readBytes - start.readBytes) / duration))
         .setWrittenBytes((float) ((end.writtenBytes - start.writtenBytes) / duration))
-        .setUsedBytes(end.usedBytes);
+        .setUsedBytes(end.usedBytes)
+        .setCacheReadBytes(rate(start, end, CacheCounts::getReadBytes, duration))
+        .setDiskReadBytes(rate(start, end, CacheCounts::getDiskReadBytes, duration))
+        .setLoadedBytes(rate(start, end, CacheCounts::getLoadedBytes, duration));
+  }
+
+  private static float rate(
+      Counters start, Counters end, ToLongFunction<CacheCounts> count, double duration) {
+    return (float) ((count.applyAsLong(end.caches) - count.applyAsLong(start.caches)) / duration);
   }
 
   private static Requests requests(Latencies served, double duration) {

@@ -59,7 +59,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   private final CachedCopies cached;
   private final Replicator replicator;
   private final List<ByteCounts> ways;
-  private final Supplier<Map<Long, CacheCounts>> origins;
+  private final CacheUses origins;
   private final Supplier<String> trouble;
   private final PersistReports persisted = new PersistReports(System::nanoTime);
   private final ActivityLog log;
@@ -72,9 +72,16 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   private long contentsAt = System.nanoTime() - TimeUnit.SECONDS.toNanos(2 * PERIOD_SECONDS);
 
   /**
+   * The use of the caches that have an origin.
+   *
+   * @param each by their top directories
+   * @param together only the bytes that were read and loaded; it is asked each second
+   */
+  public record CacheUses(Supplier<Map<Long, CacheCounts>> each, Supplier<CacheCounts> together) {}
+
+  /**
    * The caller closes the parameters, after this object.
    *
-   * @param origins the use of each cache of a directory, by its top directory
    * @param trouble what is wrong with the node, for display; empty: nothing
    */
   public NodeActivity(
@@ -83,7 +90,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
       CachedCopies cached,
       Replicator replicator,
       RemoteTraffic remote,
-      Supplier<Map<Long, CacheCounts>> origins,
+      CacheUses origins,
       Supplier<String> trouble) {
     this.origins = origins;
     this.mount = mount;
@@ -109,7 +116,8 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         activity.requests().others(Opcode.READ, Opcode.WRITE),
         activity.readBytes(),
         ways.stream().mapToLong(ByteCounts::writtenBytes).sum(),
-        lent.status().allocatedBytes());
+        lent.status().allocatedBytes(),
+        origins.together.get());
   }
 
   private void count() {
@@ -164,7 +172,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         .addAllLost(replicator.inventory().lost())
         .setUncopiedFiles(replicator.uncopiedRegionCount())
         .addAllBusiest(busiest(Math.max(files, Math.min(MOST_FILES, query.getMostBusyFiles()))))
-        .putAllOrigins(origins.get())
+        .putAllOrigins(origins.each.get())
         .addAllPersisted(persisted.all())
         .setCachedReplicas(counts(cached.status()))
         .addAllCached(query.getCachedOfList().stream().filter(this::isCached).toList())

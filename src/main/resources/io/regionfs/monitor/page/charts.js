@@ -46,8 +46,10 @@ const Charts = (() => {
     {key: 'usedBytes', title: 'Memory in use', text: Format.bytes, steps: POWERS_OF_TWO},
   ];
 
-  let charts = [];
-  let shownHosts = '';
+  const SOURCES = {title: 'Throughput by source, of all hosts', text: perSecond, steps: POWERS_OF_TWO};
+
+  /** For each place: its charts, and the lines for which they were built. */
+  const drawn = new Map();
 
   function color(name) {
     return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
@@ -66,20 +68,20 @@ const Charts = (() => {
   }
 
   /** Brings the samples of all hosts into the same steps of time. */
-  function align(history, hosts) {
+  function align(history, hosts, kinds) {
     const times = hosts.flatMap((host) => [history[host].time[0], history[host].time.at(-1)]);
     const end = Math.max(...times);
     const start = Math.min(end - STEP_SECONDS, ...times);
     const steps = Math.round((end - start) / STEP_SECONDS) + 1;
     const x = Array.from({length: steps}, (_, i) => start + i * STEP_SECONDS);
-    return KINDS.map((kind) => [x, ...hosts.map((host) => column(history[host], kind, start, steps))]);
+    return kinds.map((kind) => [x, ...hosts.map((host) => column(history[host], kind, start, steps))]);
   }
 
   function column(host, kind, start, steps) {
     const values = new Array(steps).fill(null);
     host.time.forEach((time, i) => {
       const idle = kind.needs && host[kind.needs][i] === 0;
-      values[Math.round((time - start) / STEP_SECONDS)] = idle ? null : host[kind.key][i];
+      values[Math.round((time - start) / STEP_SECONDS)] = idle ? null : host[kind.key]?.[i] ?? null;
     });
     // Nodes make their samples a little later than every ten seconds, so a step may have none.
     return values.map((value, i) => (value === null && values[i + 1] != null && i > 0 ? values[i - 1] : value));
@@ -143,10 +145,10 @@ const Charts = (() => {
     return new Date(time * 1000).toLocaleTimeString([], parts);
   }
 
-  function build(place, data, lines) {
-    charts.forEach((chart) => chart.destroy());
+  function build(place, kinds, data, lines) {
+    drawn.get(place)?.charts.forEach((chart) => chart.destroy());
     place.replaceChildren();
-    charts = KINDS.map((kind, i) => {
+    return kinds.map((kind, i) => {
       const card = place.appendChild(document.createElement('div'));
       card.className = 'card';
       card.appendChild(document.createElement('h3')).textContent = kind.title;
@@ -160,20 +162,35 @@ const Charts = (() => {
     });
   }
 
+  function draw(place, legend, kinds, data, lines) {
+    const key = JSON.stringify(lines);
+    if (key === drawn.get(place)?.key) {
+      drawn.get(place).charts.forEach((chart, i) => chart.setData(data[i]));
+    } else {
+      drawn.set(place, {key, charts: build(place, kinds, data, lines)});
+      showLegend(legend, lines);
+    }
+  }
+
   /** @param history for each host a list of numbers for each value */
   function show(place, legend, history) {
     const lines = linesOf(history);
     if (lines.length === 0) return;
-    const data = align(history, lines.map((line) => line.host));
-    const key = JSON.stringify(lines);
-    if (key === shownHosts) {
-      charts.forEach((chart, i) => chart.setData(data[i]));
-    } else {
-      build(place, data, lines);
-      showLegend(legend, lines);
-      shownHosts = key;
-    }
+    draw(place, legend, KINDS, align(history, lines.map((line) => line.host), KINDS), lines);
   }
 
-  return {show};
+  /** A keeper loads for the programs of all hosts, so only the cluster's sums can be compared. */
+  function showSources(section, history) {
+    const hosts = Object.keys(history);
+    if (hosts.length === 0) return;
+    const data = align(history, hosts, ['cacheReadBytes', 'diskReadBytes', 'loadedBytes'].map((key) => ({key})));
+    const [read, disks, origins] = data.map(([x, ...columns]) => x.map((_, i) => columns.reduce((sum, one) => sum + (one[i] ?? 0), 0)));
+    const memory = read.map((bytes, i) => Math.max(0, bytes - disks[i] - origins[i]));
+    section.hidden = ![memory, disks, origins].flat().some((bytes) => bytes > 0);
+    if (section.hidden) return;
+    const lines = ['from memory', 'from disks', 'from origins'].map((host, i) => ({host, color: color(`series-${i + 1}`), named: true}));
+    draw(section.querySelector('.charts'), section.querySelector('.legend'), [SOURCES], [[data[0][0], memory, disks, origins]], lines);
+  }
+
+  return {show, showSources};
 })();

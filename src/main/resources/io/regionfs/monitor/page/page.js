@@ -289,4 +289,7 @@ function follow(address, millis, show) {
 }
 
 follow('now.json', NOW_MILLIS, showNow);
-follow('history.json', HISTORY_MILLIS, (history) => Charts.show(find('charts'), find('legend'), history));
+follow('history.json', HISTORY_MILLIS, (history) => {
+  Charts.show(find('charts'), find('legend'), history);
+  Charts.showSources(find('sources'), history);
+});

@@ -18,9 +18,10 @@ class TopTableTest {
            "hosts": [
             {"name": "a", "state": "up", "usedBytes": 1048576, "lentBytes": 4194304,
              "reads": {"rate": 10.0, "meanMicros": 70, "mostMicros": 128}, "readBytes": 40960,
+             "cacheReadBytes": 40960, "loadedBytes": 2048,
              "writes": {"rate": 0.5, "meanMicros": 1500}, "others": {"rate": 3.0, "meanMicros": 9}},
             {"name": "b", "state": "up", "usedBytes": 0, "lentBytes": 4194304,
-             "reads": {"rate": 200000.0, "meanMicros": 5}, "readBytes": 9},
+             "reads": {"rate": 200000.0, "meanMicros": 5}, "readBytes": 9, "diskReadBytes": 8192},
             {"name": "c", "state": "down"}],
            "files": [{"host": "a", "inode": 5, "path": "/x\\u001b[31m\\ny\\u202e<b>", "reads": 1.0},
                      {"host": "a", "inode": 6, "path": null, "storedAt": ["b"], "cachedAt": ["a", "c"]}],
@@ -51,6 +52,13 @@ class TopTableTest {
     assertThat(hosts(TopTable.Order.MEMORY, false)).containsExactly("a", "b", "c");
     assertThat(hosts(TopTable.Order.LATENCY, false)).containsExactly("a", "b", "c");
     assertThat(hosts(TopTable.Order.NAME, true)).containsExactly("c", "b", "a");
+  }
+
+  @Test
+  void theSourcesOfCachesAreThoseOfAllHosts() {
+    assertThat(texts(TopTable.Order.NAME, false, 0))
+        .contains(
+            "Caches per second: 30.0 KiB from memory, 8.0 KiB from disks, 2.0 KiB from origins");
   }
 
   @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.fuse.activity.RequestCounts;
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.proto.ActivitySample;
+import io.regionfs.proto.CacheCounts;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -23,7 +24,12 @@ class ActivityLogTest {
         requests.others(Opcode.READ, Opcode.WRITE),
         readBytes,
         0,
-        now);
+        now,
+        CacheCounts.newBuilder()
+            .setReadBytes(readBytes)
+            .setDiskReadBytes(readBytes / 2)
+            .setLoadedBytes(readBytes / 4)
+            .build());
   }
 
   private void second(int reads) {
@@ -34,6 +40,17 @@ class ActivityLogTest {
     requests.served(Opcode.LOOKUP, 1_000);
     now += TimeUnit.SECONDS.toNanos(1);
     log.add(counters());
+  }
+
+  @Test
+  void theHistoryHasTheSourcesOfCaches() {
+    for (int i = 0; i < 10; i++) {
+      second(1);
+    }
+    assertThat(log.history(60, now))
+        .singleElement()
+        .extracting("cacheReadBytes", "diskReadBytes", "loadedBytes")
+        .containsExactly(4096f, 2048f, 1024f);
   }
 
   @Test
