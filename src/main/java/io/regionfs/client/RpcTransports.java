@@ -24,17 +24,29 @@ public final class RpcTransports {
    */
   @MustBeClosed
   public static RpcTransport over(FabricSelection fabric, ClusterSecret secret) {
-    return over(fabric, secret, false);
+    return over(fabric, secret, false, DarpcOptions.defaults());
   }
 
   /**
+   * For a host, whose server may have to send the bytes of many small files.
+   *
    * @param readOnly whether this host may not change anything
    */
   @MustBeClosed
   public static RpcTransport over(FabricSelection fabric, ClusterSecret secret, boolean readOnly) {
+    DarpcOptions options = DarpcOptions.defaults();
+    if (fabric.lockedMemory().allowsSpareConnections()) {
+      options = options.sizedFor(Runtime.getRuntime().availableProcessors());
+    }
+    return over(fabric, secret, readOnly, options);
+  }
+
+  @MustBeClosed
+  private static RpcTransport over(
+      FabricSelection fabric, ClusterSecret secret, boolean readOnly, DarpcOptions options) {
     List<RpcTransport> links =
         fabric.addresses().stream()
-            .map(address -> from(address, fabric, secret, readOnly))
+            .map(address -> from(address, fabric, secret, readOnly, options))
             .toList();
     return links.size() == 1
         ? links.get(0)
@@ -46,9 +58,13 @@ public final class RpcTransports {
   }
 
   private static RpcTransport from(
-      InetAddress address, FabricSelection fabric, ClusterSecret secret, boolean readOnly) {
+      InetAddress address,
+      FabricSelection fabric,
+      ClusterSecret secret,
+      boolean readOnly,
+      DarpcOptions options) {
     return new DarpcTransport(
-        DarpcOptions.defaults().within(fabric.workRequests(), fabric.completions()),
+        options.within(fabric.workRequests(), fabric.completions()),
         fabric.device() == FabricSelection.Device.VERBS ? address : null,
         secret,
         readOnly,

@@ -29,6 +29,11 @@ public interface Environment {
     return Runtime.getRuntime().availableProcessors();
   }
 
+  /** Whether the process is at its limit of threads, and should start none only for speed. */
+  default boolean areThreadsScarce() {
+    return false;
+  }
+
   /** Good enough for ids that no other host may have. */
   RandomGenerator random();
 

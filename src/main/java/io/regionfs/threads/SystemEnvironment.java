@@ -64,6 +64,11 @@ public final class SystemEnvironment implements Environment {
   }
 
   @Override
+  public boolean areThreadsScarce() {
+    return workers.lacksSpare();
+  }
+
+  @Override
   public RandomGenerator random() {
     return random;
   }

@@ -1,6 +1,7 @@
 package io.regionfs.data.homes;
 
 import io.regionfs.data.AttemptGuard;
+import io.regionfs.data.homes.SpareClients.Spare;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -35,20 +36,29 @@ public final class HomeConnection {
   private final KnownRound round;
   private final Window calls;
   private final Window transfers;
-  private final List<Spare> spares;
-
-  /** A further client, which connects only if reads of small files find all places taken. */
-  private record Spare(RpcClient client, Window calls) {}
+  private final SpareClients spares;
 
   /** So many that each processor can have a read in flight. */
   static int sparesFor(int processors) {
     return (processors - 1) / CALL_PLACES;
   }
 
+  /**
+   * @param hosts as for {@link SpareClients}
+   */
   HomeConnection(
-      Environment environment, Connection connection, RpcClient client, List<RpcClient> spares) {
+      Environment environment,
+      Connection connection,
+      RpcClient client,
+      List<RpcClient> spares,
+      int hosts) {
     this.spares =
-        spares.stream().map(one -> new Spare(one, new Window(environment, CALL_PLACES))).toList();
+        new SpareClients(
+            environment,
+            spares.stream()
+                .map(one -> new Spare(one, new Window(environment, CALL_PLACES)))
+                .toList(),
+            hosts);
     this.connection = connection;
     this.client = client;
     this.round = new KnownRound(environment);
@@ -110,16 +120,17 @@ public final class HomeConnection {
     if (isUrgent(request.getHome())) {
       return send(request, deadline, abandoned, payload);
     }
-    boolean queues = !calls.tryEnter(1);
-    if (queues && request.getHome().hasReadFiles()) {
-      for (Spare spare : spares) {
-        if (spare.calls.tryEnter(1)) {
-          try {
-            return spare.client.call(request, deadline, abandoned, payload);
-          } finally {
-            spare.calls.leave(1, true);
-          }
-        }
+    boolean maySpread = request.getHome().hasReadFiles();
+    Spare spare = maySpread ? spares.enterInTurn(calls) : null;
+    boolean queues = spare == null && !calls.tryEnter(1);
+    if (queues && maySpread) {
+      spare = spares.enterAny();
+    }
+    if (spare != null) {
+      try {
+        return spare.client().call(request, deadline, abandoned, payload);
+      } finally {
+        spare.calls().leave(1, true);
       }
     }
     if (queues && !calls.enter(1, deadline)) {

@@ -157,6 +157,7 @@ final class HomeConnector implements AutoCloseable {
               .toList();
       clientAddress = node.rpc();
     }
+    int hosts = spares.isEmpty() ? 0 : metadata.recentNodes().size();
     RpcTransport.Route route = transport.routeTo(node.rpc(), options.attempt());
     Connection connection =
         fabric instanceof LanedFabric laned
@@ -173,7 +174,8 @@ final class HomeConnector implements AutoCloseable {
               ticketed,
               ticketed.equals(calls)
                   ? spares
-                  : spares.stream().map(spare -> withTicket(spare, connection)).toList());
+                  : spares.stream().map(spare -> withTicket(spare, connection)).toList(),
+              hosts);
       current = made;
       proven = true;
       return made;

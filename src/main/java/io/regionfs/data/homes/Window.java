@@ -15,6 +15,7 @@ final class Window {
   private record Waiter(int places, CompletableFuture<Void> admitted) {}
 
   private final Environment environment;
+  private final int allPlaces;
 
   @GuardedBy("this")
   private final ArrayDeque<Waiter> waiters = new ArrayDeque<>();
@@ -27,7 +28,12 @@ final class Window {
 
   Window(Environment environment, int places) {
     this.environment = environment;
+    this.allPlaces = places;
     this.free = places;
+  }
+
+  synchronized boolean isEmpty() {
+    return free == allPlaces;
   }
 
   /** Takes places if nobody has to wait for that. */

@@ -14,6 +14,8 @@ import java.time.Duration;
  * @param maxConnections the most clients of a server; it refuses more
  * @param sharing the most clients of a server that share a completion queue; it bounds the size of
  *     the queue
+ * @param pollers a server spreads its clients over so many queues, each with a thread, before two
+ *     share one
  */
 public record DarpcOptions(
     int depth,
@@ -21,8 +23,11 @@ public record DarpcOptions(
     Duration silence,
     Duration idle,
     int maxConnections,
-    int sharing) {
+    int sharing,
+    int pollers) {
   private static final int SHARING = 64;
+  private static final int MOST_POLLERS = 8;
+  private static final int PROCESSORS_PER_POLLER = 8;
 
   /** A thousand hosts have a few connections each to a metadata service. */
   private static final int MAX_CONNECTIONS = 4096;
@@ -43,7 +48,7 @@ public record DarpcOptions(
 
   public DarpcOptions(
       int depth, Duration connectTimeout, Duration silence, Duration idle, int maxConnections) {
-    this(depth, connectTimeout, silence, idle, maxConnections, SHARING);
+    this(depth, connectTimeout, silence, idle, maxConnections, SHARING, 1);
   }
 
   /**
@@ -73,7 +78,14 @@ public record DarpcOptions(
         silence,
         idle,
         maxConnections,
-        Math.max(1, Math.min(sharing, completionEntries / completions(narrow))));
+        Math.max(1, Math.min(sharing, completionEntries / completions(narrow))),
+        pollers);
+  }
+
+  /** For a server that answers with the bytes of files, on a host with so many processors. */
+  public DarpcOptions sizedFor(int processors) {
+    int sized = Math.max(1, Math.min(MOST_POLLERS, processors / PROCESSORS_PER_POLLER));
+    return new DarpcOptions(depth, connectTimeout, silence, idle, maxConnections, sharing, sized);
   }
 
   public static DarpcOptions defaults() {

@@ -8,6 +8,7 @@ import io.regionfs.auth.cm.ConnectionGate;
 import io.regionfs.rpc.GuardedHandler;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcServer;
+import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
@@ -107,12 +108,16 @@ final class DarpcServer implements RpcServer {
     }
   }
 
+  /** Chooses the poller with the fewest connections, or a new one. */
   private ServerPoller seat(ServerConnection connection) throws IOException {
     synchronized (lock) {
       ServerPoller chosen = null;
+      boolean spreads = pollers.size() < options.pollers() && !DaemonThreads.areScarce();
+      int fewest = spreads ? 1 : options.sharing();
       for (Map.Entry<ServerPoller, Integer> poller : pollers.entrySet()) {
-        if (poller.getValue() < options.sharing() && !poller.getKey().failed()) {
+        if (poller.getValue() < fewest && !poller.getKey().failed()) {
           chosen = poller.getKey();
+          fewest = poller.getValue();
         }
       }
       if (chosen == null) {

@@ -46,7 +46,7 @@ class DarpcNativeTest extends RpcContract {
    */
   @Test
   void shortMessagesAreWholeWhereverTheirBuffersLie() throws Exception {
-    DarpcOptions deep = new DarpcOptions(512, Duration.ofSeconds(60), HOUR, HOUR, 1, 1);
+    DarpcOptions deep = new DarpcOptions(512, Duration.ofSeconds(60), HOUR, HOUR, 1, 1, 1);
     try (DarpcTransport wide = PlainTransports.of(deep)) {
       RpcServer server = wide.serve(anyPort(), RpcContract::echo);
       RpcClient client = wide.client(server.address());

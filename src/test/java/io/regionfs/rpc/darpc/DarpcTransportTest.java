@@ -28,6 +28,7 @@ import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
@@ -113,6 +114,26 @@ class DarpcTransportTest extends RpcContract {
       }
       await(() -> ((DarpcTransport) transport()).heldPayloadBytes() == 0);
     }
+  }
+
+  @Test
+  void aLargeHostSpreadsItsClientsEvenlyOverItsPollers() throws Exception {
+    BlockingQueue<Thread> pollers = new LinkedBlockingQueue<>();
+    RpcHandler handler =
+        (request, responder) -> {
+          pollers.add(Thread.currentThread());
+          RpcContract.echo(request, responder);
+        };
+    try (DarpcTransport large = PlainTransports.of(DarpcOptions.defaults().sizedFor(24));
+        RpcServer server = large.serve(anyPort(), handler)) {
+      for (int i = 0; i < 6; i++) {
+        @SuppressWarnings("MustBeClosedChecker") // closed with the transport
+        RpcClient client = large.client(server.address());
+        assertAnswers(client);
+      }
+    }
+    assertThat(pollers.stream().distinct().map(one -> Collections.frequency(pollers, one)))
+        .containsExactly(2, 2, 2);
   }
 
   @Test
