@@ -12,6 +12,7 @@ import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
 import io.regionfs.verbs.FabricListener;
 import io.regionfs.verbs.MemoryAlias;
+import io.regionfs.verbs.lanes.AcceptedLanes;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 
@@ -27,7 +28,11 @@ import java.util.function.BooleanSupplier;
  *
  * @param memory accepts the one-sided connections of this process
  */
-record CallGate(ClusterMember self, FabricListener memory) {
+record CallGate(ClusterMember self, FabricListener memory, AcceptedLanes lanes) {
+  CallGate(ClusterMember self, FabricListener memory) {
+    this(self, memory, new AcceptedLanes(memory));
+  }
+
   void admit(Request request, RpcResponder responder, RpcHandler services) {
     long ticket = request.getTicket();
     if (request.hasAddressee() && !self.is(request.getAddressee())) {
@@ -40,7 +45,7 @@ record CallGate(ClusterMember self, FabricListener memory) {
     } else if (request.hasIntroduction()) {
       introduce(request, responder, services);
     } else {
-      services.handle(request, ticket == 0 ? responder : new Ticketed(responder, memory, ticket));
+      services.handle(request, ticket == 0 ? responder : new Ticketed(responder, this, ticket));
     }
   }
 
@@ -70,13 +75,16 @@ record CallGate(ClusterMember self, FabricListener memory) {
         request.getReadOnly()
             ? memory.honours(lane.getTicket())
             : memory.assign(lane.getTicket(), sender.getNode(), sender.getIncarnation());
+    boolean isNew = lane.getTicket() != request.getTicket() && !lane.hasKey();
+    boolean tied =
+        lasts && isNew && lanes.tryAdd(request.getTicket(), lane.getTicket(), lane.getMayRefuse());
     // Asked again, because a fence of the sender may have come before the lane was assigned.
     if (!lasts || !memory.honours(request.getTicket())) {
       responder.reply(Refusal.fenced());
       return;
     }
     LaneReply.Builder answer =
-        LaneReply.newBuilder().setOwnKeys(memory.hasOwnKeys(lane.getTicket()));
+        LaneReply.newBuilder().setOwnKeys(memory.hasOwnKeys(lane.getTicket())).setTied(tied);
     MemoryAlias alias = lane.hasKey() ? memory.alias(lane.getTicket(), lane.getKey()) : null;
     if (alias != null) {
       answer
@@ -94,8 +102,7 @@ record CallGate(ClusterMember self, FabricListener memory) {
             .thenRun(() -> responder.reply(Reply.newBuilder().setLane(answer).build()));
   }
 
-  private record Ticketed(RpcResponder caller, FabricListener memory, long ticket)
-      implements RpcResponder {
+  private record Ticketed(RpcResponder caller, CallGate gate, long ticket) implements RpcResponder {
     @Override
     public void reply(Reply reply) {
       caller.reply(reply);
@@ -113,19 +120,19 @@ record CallGate(ClusterMember self, FabricListener memory) {
 
     @Override
     public boolean isFenced() {
-      return !memory.honours(ticket);
+      return !gate.memory.honours(ticket);
     }
 
     @Override
     public BooleanSupplier connectionEnd() {
-      return new ConnectionEnd(memory, ticket);
+      return new ConnectionEnd(gate.lanes, ticket);
     }
   }
 
-  private record ConnectionEnd(FabricListener memory, long ticket) implements BooleanSupplier {
+  private record ConnectionEnd(AcceptedLanes lanes, long ticket) implements BooleanSupplier {
     @Override
     public boolean getAsBoolean() {
-      return !memory.honours(ticket) && memory.fence(ticket).isDone();
+      return lanes.hasEnded(ticket);
     }
   }
 }

@@ -315,7 +315,7 @@ public final class Node implements ServingProcess {
     if (!openPorts.isEmpty()) {
       LOG.warn("{}", openPorts);
     }
-    return selection;
+    return selection.sizedFor(Runtime.getRuntime().availableProcessors());
   }
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all

@@ -23,6 +23,12 @@ public interface Batch {
   void read(long localAddress, int localKey, long remoteAddress, int remoteKey, int length);
 
   /**
+   * As {@link #read}, but it may take effect before the read that it follows. So the two may travel
+   * on different lanes.
+   */
+  void readPart(long localAddress, int localKey, long remoteAddress, int remoteKey, int length);
+
+  /**
    * Copies from this host's memory to the peer's. On iWARP, a write that directly follows another
    * one costs a round trip, because the device does not keep writes in order by itself.
    */

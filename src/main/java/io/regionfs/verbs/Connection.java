@@ -61,6 +61,13 @@ public interface Connection extends AutoCloseable {
    */
   void abandon();
 
+  /**
+   * The owner promises to have the peer fence the {@link #ticket} before it repeats what has
+   * failed. So the next {@link Fabric#connect} does not, whose request can name only a few
+   * connections.
+   */
+  void leaveFenceToOwner();
+
   /** Ends the connection. Transfers in flight fail. May be called twice. */
   @Override
   void close();

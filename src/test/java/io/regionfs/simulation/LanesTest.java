@@ -26,6 +26,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 class LanesTest {
   private static final int BYTES = 256 << 10;
 
+  /** On each link: more than a connection request can name. */
+  private static final long LANES = 6;
+
+  private static final LaneOptions.Slicing ALWAYS = new LaneOptions.Slicing(512, 0);
+
   private final int link;
   private final SimulatedCluster cluster;
   private final NodeHost home;
@@ -39,7 +44,7 @@ class LanesTest {
             new Scheduler(SimulatedCluster.SEED),
             1,
             MetadataOptions.DEFAULT_SHARED_PAUSE,
-            new LaneOptions(List.of(Network.addressOfLink(1)), 2));
+            new LaneOptions(List.of(Network.addressOfLink(1)), (int) LANES, true, ALWAYS));
     cluster.device = new SimulatedFabric.Device(cards ? Atomics.DEVICE : Atomics.GLOBAL, cards);
     home = cluster.add(64 << 20, "dirsync");
     writer = cluster.add(64 << 20, "dirsync");
@@ -84,11 +89,11 @@ class LanesTest {
 
   @Test
   void lanesOpenForLargeTransfersAndAgainAfterACut() {
-    new Program(writer.node()).write(open(writer), 0, 4096, 1, false);
+    new Program(writer.node()).write(open(writer), 0, 256, 1, false);
     cluster.pass(Duration.ofSeconds(1));
     assertThat(openLanes()).containsExactly(1L);
     OpenFile open = warmUp();
-    assertThat(openLanes()).containsExactly(2L, 2L);
+    assertThat(openLanes()).containsExactly(LANES, LANES);
     Runnable heal = cluster.network.cutLink(home.name, link);
     write(open, 0, 2);
     assertThat(openLanes().get(link)).isZero();
@@ -96,7 +101,7 @@ class LanesTest {
     cluster.eventually(
         () -> {
           write(open, 0, 3);
-          assertThat(openLanes()).containsExactly(2L, 2L);
+          assertThat(openLanes()).containsExactly(LANES, LANES);
         });
     assertThat(numbersIn(writer, 0)).containsExactly(3);
   }
@@ -126,7 +131,7 @@ class LanesTest {
       cluster.eventually(
           () -> {
             write(open, 0, 1);
-            assertThat(openLanes()).containsExactly(2L, 2L);
+            assertThat(openLanes()).containsExactly(LANES, LANES);
           });
       for (int i = 0; i < 8; i++) { // transfers go in small pieces for a while after a time-out
         cluster.pass(Duration.ofSeconds(1));

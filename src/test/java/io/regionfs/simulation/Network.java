@@ -126,6 +126,9 @@ public final class Network {
   /** 0: the bytes of transfers take no time. */
   long nanosPerByte;
 
+  /** Of each message. 0: the seed decides. */
+  long fixedDelayNanos;
+
   /** A message that waits at a cut is lost with this chance in each {@link #HELD_FOR}. */
   private final int cutLosesOneIn;
 
@@ -302,6 +305,9 @@ public final class Network {
   }
 
   long delayNanos(String from, String to) {
+    if (fixedDelayNanos != 0) {
+      return fixedDelayNanos;
+    }
     boolean slow =
         !slowHosts.isEmpty()
             && (slowHosts.contains(from)

@@ -126,6 +126,11 @@ final class SimulatedBatch implements Batch {
   }
 
   @Override
+  public void readPart(long local, int localKey, long remote, int remoteKey, int length) {
+    read(local, localKey, remote, remoteKey, length);
+  }
+
+  @Override
   public void write(long local, int localKey, long remote, int remoteKey, int length) {
     add(new Work(Kind.WRITE, local, remote, remoteKey, length, 0, 0), localKey);
   }

@@ -31,6 +31,7 @@ final class SimulatedConnection implements Connection {
   private final List<CompletableFuture<Void>> inFlight = new ArrayList<>();
   private boolean open = true;
   private boolean needsFence;
+  private boolean isFencedByOwner;
   private long heardAt;
   private long answeredAt;
 
@@ -121,7 +122,7 @@ final class SimulatedConnection implements Connection {
       return;
     }
     open = false;
-    needsFence |= !inFlight.isEmpty();
+    needsFence |= !inFlight.isEmpty() && !isFencedByOwner;
     back.discard();
     if (!isAccepted() || scheduler.oneIn(4)) {
       forth.discard();
@@ -245,6 +246,11 @@ final class SimulatedConnection implements Connection {
   @Override
   public long ticket() {
     return ticket;
+  }
+
+  @Override
+  public void leaveFenceToOwner() {
+    isFencedByOwner = true;
   }
 
   @Override

@@ -84,7 +84,12 @@ final class Simulation {
     if (seed % 5 != 0) {
       return LaneOptions.ONE;
     }
-    return new LaneOptions(seed % 3 == 0 ? List.of() : List.of(Network.addressOfLink(1)), 2, 512);
+    boolean hasOneLink = seed % 3 == 0;
+    return new LaneOptions(
+        hasOneLink ? List.of() : List.of(Network.addressOfLink(1)),
+        hasOneLink ? 8 : 2,
+        seed % 4 == 0,
+        new LaneOptions.Slicing(512, seed % 7 < 2 ? 4 : 0));
   }
 
   /**

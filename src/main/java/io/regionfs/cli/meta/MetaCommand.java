@@ -271,7 +271,7 @@ public final class MetaCommand implements Callable<Integer> {
           UserInput.size(minFree, () -> Capacities.filesystem(state)),
           metrics == null ? null : Addresses.http(metrics),
           page == null ? null : Addresses.http(page),
-          fabric.request().with(further.withLanes(1)),
+          fabric.request().with(further.links()),
           fabric.secretChoice());
     } catch (IllegalArgumentException e) {
       throw WrongUsage.of(spec, e.getMessage());

@@ -176,9 +176,11 @@ public final class MountCommand implements Callable<Integer> {
 
   @Option(
       names = "--lanes",
-      paramLabel = "1..4",
-      description = "Connections over each link that a large transfer uses. Default: 1.")
-  private int lanes = 1;
+      paramLabel = "1..16",
+      description =
+          "Connections to each host over each link. Default: 1 with RDMA; over TCP as the load"
+              + " needs, up to one for 8 processors and 8 on all links together.")
+  private @Nullable Integer lanes;
 
   @Mixin private final FabricOptions fabric = new FabricOptions();
 
@@ -384,7 +386,10 @@ public final class MountCommand implements Callable<Integer> {
           keepOnDisk == null ? null : keepOnDisk.toAbsolutePath().normalize(),
           disk.request(mountPoint),
           name == null ? null : checkedName(UserInput.strip(name)),
-          fabric.request().with(pinning).with(further.withLanes(lanes)),
+          fabric
+              .request()
+              .with(pinning)
+              .with(lanes == null ? further.links() : further.links().fixedAt(lanes)),
           fabric.secretChoice(),
           metrics == null ? null : Addresses.http(metrics),
           page == null ? null : Addresses.http(page),

@@ -15,7 +15,7 @@ public final class FurtherAddresses {
       paramLabel = "HOST",
       split = ",",
       description =
-          "Further addresses of this host, with the ports of --listen. Large transfers use all"
+          "Further addresses of this host, with the ports of --listen. Transfers use all"
               + " links, and calls survive the loss of one. List the networks in the same order on"
               + " all hosts.")
   private List<String> texts = new ArrayList<>();
@@ -23,8 +23,8 @@ public final class FurtherAddresses {
   /**
    * @throws IllegalArgumentException with a message for the user
    */
-  public LaneOptions withLanes(int lanesPerLink) {
-    return new LaneOptions(texts.stream().map(FurtherAddresses::parse).toList(), lanesPerLink);
+  public LaneOptions links() {
+    return new LaneOptions(texts.stream().map(FurtherAddresses::parse).toList(), 1);
   }
 
   private static InetAddress parse(String text) {

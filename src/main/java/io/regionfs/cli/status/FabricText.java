@@ -8,6 +8,7 @@ import java.util.List;
 /** Formats the part about a node's device in the answer to {@code status}. */
 final class FabricText {
   private static final int SOFTWARE_PORT = 0;
+  private static final int MOST_LISTED_ADDRESSES = 16;
 
   private FabricText() {}
 
@@ -55,7 +56,18 @@ final class FabricText {
 
   private static void printLanes(List<NodeStatus.Lanes> all, PrintWriter out) {
     String label = "lanes";
-    for (NodeStatus.Lanes lanes : all) {
+    List<NodeStatus.Lanes> listed = all;
+    if (all.size() > MOST_LISTED_ADDRESSES) {
+      long open = all.stream().mapToLong(NodeStatus.Lanes::open).sum();
+      long bytes = all.stream().mapToLong(NodeStatus.Lanes::bytes).sum();
+      StatusText.line(
+          out,
+          label,
+          "%s to %s addresses, %s moved".formatted(open, all.size(), Sizes.format(bytes)));
+      label = "";
+      listed = all.stream().filter(lanes -> lanes.trouble() != null).toList();
+    }
+    for (NodeStatus.Lanes lanes : listed) {
       StatusText.line(
           out,
           label,

@@ -29,14 +29,21 @@ record HomeLanes(List<InetSocketAddress> addresses, RpcClient calls, Sender self
   /** Admits the first lane, and returns when the home has closed the lanes with these tickets. */
   LaneSet.First replace(List<Long> earlier, Connection first, int link, Duration deadline)
       throws TransferException, InterruptedException {
+    if (earlier.isEmpty() && link == 0) {
+      return new LaneSet.First(first, link, false); // the introduction has said all
+    }
     Reply reply = call(first, LaneCall.newBuilder().addAllFence(earlier), deadline);
     return new LaneSet.First(first, link, answer(reply).getOwnKeys());
   }
 
   @Override
-  public boolean admit(Connection lane, Duration deadline)
+  public Admission admit(Connection lane, boolean isOptional, Duration deadline)
       throws TransferException, InterruptedException {
-    return answer(call(lane, LaneCall.newBuilder(), deadline)).getOwnKeys();
+    LaneReply reply = answer(call(lane, LaneCall.newBuilder().setMayRefuse(isOptional), deadline));
+    if (isOptional && !reply.getTied()) {
+      return Admission.REFUSED;
+    }
+    return reply.getOwnKeys() ? Admission.WITH_ALIASES : Admission.ADMITTED;
   }
 
   @Override

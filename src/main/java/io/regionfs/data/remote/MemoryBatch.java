@@ -280,6 +280,8 @@ public final class MemoryBatch {
       int length = (int) (stop - position);
       if (kinds[operation] == Kind.WRITE && position > offsets[operation]) {
         device.writePart(local, keys[operation], entry.addressOf(position), entry.key(), length);
+      } else if (kinds[operation] == Kind.READ && position > offsets[operation]) {
+        device.readPart(local, keys[operation], entry.addressOf(position), entry.key(), length);
       } else {
         post(operation, local, entry.addressOf(position), entry.key(), length);
       }

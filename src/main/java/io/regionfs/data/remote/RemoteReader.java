@@ -9,8 +9,9 @@ import io.regionfs.verbs.TransferException;
  * Reads from a region whose home is another host. If the whole range is exposed already, one batch
  * reads the slot and the data.
  *
- * <p>The batch reads the slot before the data. So all bytes below the size in the slot were in
- * place when the data was read.
+ * <p>The batch reads only bytes below a size that was known before it began, so these were in
+ * place. Its slot shows whether that size is still of the present epoch. An epoch never comes back,
+ * so it does not matter whether the slot or the data is read first, and lanes need no order.
  *
  * <p>If the home reports a hole, it is a hole only below a size that was read before asking the
  * home. Beyond that size, a writer may have stored bytes and moved the size since.

@@ -494,8 +494,8 @@ final class Transfer implements AutoCloseable {
 
   /**
    * Reads a range of the region into local memory. Parts that the map does not contain are holes
-   * and become zeros. The batch may contain operations already. When this method returns, all
-   * operations are complete.
+   * and become zeros. The batch may contain reads already, which have no order with these. When
+   * this method returns, all operations are complete.
    */
   void fetch(ExposureMap map, long from, long to, Local local)
       throws TransferException, InterruptedException {
@@ -510,7 +510,7 @@ final class Transfer implements AutoCloseable {
         position = start;
       } else if (entry != null) {
         long end = nextPiece(position, Math.min(to, entry.end()), to - from);
-        batch.read(
+        batch.readPart(
             local.address() + (position - from),
             keyOf(local),
             entry.addressOf(position),

@@ -130,6 +130,12 @@ final class DisniBatch implements Batch {
     add(IbvSendWR.IBV_WR_RDMA_READ, localAddress, localKey, remoteAddress, remoteKey, length);
   }
 
+  @Override
+  public void readPart(
+      long localAddress, int localKey, long remoteAddress, int remoteKey, int length) {
+    read(localAddress, localKey, remoteAddress, remoteKey, length);
+  }
+
   /**
    * Called before the batch is posted. Afterwards, it completes only when its writes are placed.
    */

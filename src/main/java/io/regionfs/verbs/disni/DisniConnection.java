@@ -63,6 +63,7 @@ final class DisniConnection implements Connection {
   private final AtomicBoolean released = new AtomicBoolean();
   private final CountDownLatch stopped = new CountDownLatch(1);
   private volatile String closedBecause = "closed";
+  private volatile boolean isFencedByOwner;
 
   /**
    * The batch that is being posted. {@link #postingSequence} is its number, {@link #postingNanos}
@@ -375,7 +376,7 @@ final class DisniConnection implements Connection {
    * <ul>
    *   <li>The device no longer accesses this host's memory.
    *   <li>If work was in flight, {@link FencedConnections} has noted the connection, so that the
-   *       next connection request tells the peer.
+   *       next connection request tells the peer; but see {@link #leaveFenceToOwner}.
    *   <li>Every batch in flight has failed: {@code culprit} with this reason, the others as
    *       disconnected.
    * </ul>
@@ -403,7 +404,7 @@ final class DisniConnection implements Connection {
     } finally {
       postLock.unlock();
     }
-    if (!inFlight.isEmpty()) {
+    if (!inFlight.isEmpty() && !isFencedByOwner) {
       fabric.fences().endedInFlight(peer, introduction.number());
     }
     inFlight.failAll(culprit, reason, detail);
@@ -552,6 +553,11 @@ final class DisniConnection implements Connection {
   @Override
   public long ticket() {
     return ticket;
+  }
+
+  @Override
+  public void leaveFenceToOwner() {
+    isFencedByOwner = true;
   }
 
   @Override

@@ -100,7 +100,7 @@ public record FabricRequest(
     lanes
         .furtherAddresses()
         .forEach(ip -> words.addAll(List.of("--also-listen", ip.getHostAddress())));
-    if (lanes.lanesPerLink() > 1) {
+    if (lanes.isFixed()) {
       words.addAll(List.of("--lanes", String.valueOf(lanes.lanesPerLink())));
     }
     if (encrypts) {

@@ -172,6 +172,13 @@ public record FabricSelection(
     return found.device() + ":" + found.port();
   }
 
+  /** With the lanes of a node that has so many processors. A card needs no thread for a lane. */
+  public FabricSelection sizedFor(int processors) {
+    LaneOptions sized = device == Device.SOFT ? lanes.sizedFor(processors) : lanes;
+    return new FabricSelection(
+        device, address, pinning, limits, isEncrypted, description, warning, sized);
+  }
+
   /** Those of all links. */
   public List<InetAddress> addresses() {
     return Stream.concat(Stream.of(address), lanes.furtherAddresses().stream()).toList();

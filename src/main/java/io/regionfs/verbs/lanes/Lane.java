@@ -17,7 +17,11 @@ final class Lane {
 
   final int number;
   final Connection connection;
-  private final int link;
+  final int link;
+
+  /** The bytes of the batches that have taken it. Guarded by the monitor of its set. */
+  long load;
+
   private final LanedFabric fabric;
   private final LanePeer peer;
   private final boolean needsAliases;
@@ -53,6 +57,7 @@ final class Lane {
     }
     switch (operation.kind) {
       case READ -> batch.read(local, localKey, remote, key, length);
+      case READ_PART -> batch.readPart(local, localKey, remote, key, length);
       case WRITE -> batch.write(local, localKey, remote, key, length);
       case WRITE_PART -> batch.writePart(local, localKey, remote, key, length);
       case SWAP ->

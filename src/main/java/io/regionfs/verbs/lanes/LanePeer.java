@@ -13,11 +13,22 @@ public interface LanePeer {
   /** Where it accepts lanes, by link. */
   List<InetSocketAddress> addresses();
 
+  /** The answer to a new lane. */
+  enum Admission {
+    ADMITTED,
+    /** Admitted, and the lane needs an {@link #alias} of each key. */
+    WITH_ALIASES,
+    REFUSED
+  }
+
   /**
    * Makes sure that this very process has accepted the lane, and will fence it with this host's
-   * other connections. Returns whether the lane needs an {@link #alias} of each key.
+   * other connections.
+   *
+   * @param isOptional whether the peer may refuse the lane
    */
-  boolean admit(Connection lane, Duration deadline) throws TransferException, InterruptedException;
+  Admission admit(Connection lane, boolean isOptional, Duration deadline)
+      throws TransferException, InterruptedException;
 
   /** Null if the key is withdrawn. */
   @Nullable MemoryAlias alias(Connection lane, int key, Duration deadline)

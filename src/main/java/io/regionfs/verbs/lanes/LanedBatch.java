@@ -6,14 +6,27 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The operations of a batch before they are dealt out to lanes, and how far that has got. */
+/**
+ * The operations of a batch before they are dealt out to lanes, and how far that has got. An
+ * operation and the parts that follow it are a <i>group</i>, which needs no order within.
+ */
 final class LanedBatch implements Batch {
   enum Kind {
     READ,
+    READ_PART,
     WRITE,
     WRITE_PART,
     SWAP,
-    ADD
+    ADD;
+
+    /** Whether it needs no order with an operation of that kind before it. */
+    boolean joins(Kind before) {
+      return switch (this) {
+        case READ_PART -> before == READ || before == READ_PART;
+        case WRITE_PART -> before == WRITE || before == WRITE_PART;
+        default -> false;
+      };
+    }
   }
 
   static final class Operation {
@@ -27,8 +40,16 @@ final class LanedBatch implements Batch {
     long value;
   }
 
-  /** The lanes of the current step, in the order of their numbers. */
+  /** The lanes that the batch has taken, in the order of their numbers. */
   final List<Lane> lanes = new ArrayList<>();
+
+  long loadPerLane;
+
+  /** Whether those lanes were idle, so that the times of the steps tell of the links. */
+  boolean isAlone;
+
+  /** How many of them the current step uses. */
+  int used;
 
   /** How many of them have been started. */
   int started;
@@ -39,6 +60,8 @@ final class LanedBatch implements Batch {
   /** The first operation after the current step. */
   int next;
 
+  long stepBytes;
+  long stepStartNanos;
   boolean hasBegun;
   long endNanos;
 
@@ -46,7 +69,7 @@ final class LanedBatch implements Batch {
   private final @Nullable Batch[] byLane;
   private final boolean hasAtomics;
   private int size;
-  private int longest;
+  private long bytes;
 
   LanedBatch(int laneCount, boolean hasAtomics) {
     this.byLane = new Batch[laneCount];
@@ -68,15 +91,33 @@ final class LanedBatch implements Batch {
     return operations[index];
   }
 
-  /** The bytes of the longest operation. */
-  int longest() {
-    return longest;
+  /** Of all operations. */
+  long bytes() {
+    return bytes;
+  }
+
+  /** Of the operations from the first index to the one before the second. */
+  long bytes(int from, int to) {
+    long sum = 0;
+    for (int i = from; i < to; i++) {
+      sum += operations[i].length;
+    }
+    return sum;
+  }
+
+  /** The first operation after the group that begins with this one. */
+  int groupEnd(int start) {
+    int end = start + 1;
+    while (end < size && operations[end].kind.joins(operations[end - 1].kind)) {
+      end++;
+    }
+    return end;
   }
 
   @Override
   public void clear() {
     size = 0;
-    longest = 0;
+    bytes = 0;
   }
 
   @Override
@@ -87,6 +128,12 @@ final class LanedBatch implements Batch {
   @Override
   public void read(long localAddress, int localKey, long remoteAddress, int remoteKey, int length) {
     add(Kind.READ, localAddress, localKey, remoteAddress, remoteKey, length);
+  }
+
+  @Override
+  public void readPart(
+      long localAddress, int localKey, long remoteAddress, int remoteKey, int length) {
+    add(Kind.READ_PART, localAddress, localKey, remoteAddress, remoteKey, length);
   }
 
   @Override
@@ -136,6 +183,6 @@ final class LanedBatch implements Batch {
     operation.remoteAddress = remoteAddress;
     operation.remoteKey = remoteKey;
     operation.length = length;
-    longest = Math.max(longest, length);
+    bytes += length;
   }
 }

@@ -7,15 +7,20 @@ import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.TransferException.Reason;
+import io.regionfs.verbs.lanes.LaneOptions.Slicing;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
 /**
- * Several lanes that behave as one connection. Lanes keep no order among themselves, so a batch is
- * carried out in steps, each of which begins when the one before is complete. A step is a run of
- * small operations on the first lane, or one large operation in slices on all lanes. So a size that
- * follows its bytes in a batch is published only when every lane has delivered.
+ * Several lanes that behave as one connection. A batch goes whole to one lane, which keeps its
+ * order, or its large groups go in slices to several.
+ *
+ * <p>Lanes keep no order among themselves, so a batch with slices is carried out in steps, each of
+ * which begins when the one before is complete. A step is one large group, or the operations
+ * between two. So a size that follows its bytes is published only when every lane has delivered. A
+ * read is one step. A batch of several is sliced only if its bytes take much longer than the round
+ * trips.
  *
  * <p>If a step fails, all lanes are closed. Their bytes may still be on the way, and the next
  * connection may use another link. So its owner has the peer fence {@link LaneSet#tickets} before
@@ -26,13 +31,13 @@ public final class LanedConnection implements Connection {
   private final LaneSet lanes;
   private final Environment environment;
   private final Lane first;
-  private final int leastSliceBytes;
+  private final Slicing slicing;
 
   public LanedConnection(LaneSet lanes) {
     this.lanes = lanes;
     environment = lanes.environment;
     first = lanes.first;
-    leastSliceBytes = lanes.fabric.options().leastSliceBytes();
+    slicing = lanes.fabric.options().slicing();
   }
 
   @Override
@@ -53,12 +58,14 @@ public final class LanedConnection implements Connection {
     LanedBatch batch = (LanedBatch) work;
     batch.next = 0;
     batch.hasBegun = false;
-    batch.endNanos = environment.nanos() + deadline.toNanos();
+    batch.stepStartNanos = environment.nanos();
+    batch.endNanos = batch.stepStartNanos + deadline.toNanos();
+    lanes.take(batch, sliceableBytes(batch));
     try {
       startStep(batch, deadline);
     } catch (TransferException e) {
       throw fail(batch, e);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException | RuntimeException | Error e) {
       abort(batch);
       throw e;
     }
@@ -68,17 +75,18 @@ public final class LanedConnection implements Connection {
   public void await(Batch work) throws TransferException, InterruptedException {
     LanedBatch batch = (LanedBatch) work;
     try {
-      awaitStep(batch);
+      finishStep(batch);
       while (batch.next < batch.size()) {
         startStep(batch, timeLeft(batch));
-        awaitStep(batch);
+        finishStep(batch);
       }
     } catch (TransferException e) {
       throw fail(batch, e);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException | RuntimeException | Error e) {
       abort(batch);
       throw e;
     }
+    lanes.giveBack(batch);
   }
 
   private Duration timeLeft(LanedBatch batch) throws TransferException {
@@ -89,56 +97,102 @@ public final class LanedConnection implements Connection {
     return Duration.ofNanos(left);
   }
 
-  private boolean isLarge(int bytes) {
-    return bytes >= 2 * leastSliceBytes;
+  /** The bytes of the largest group; 0 if slices would not pay for their steps. */
+  private long sliceableBytes(LanedBatch batch) {
+    if (!slicing.isLarge(batch.bytes())) {
+      return 0;
+    }
+    long largest = 0;
+    int steps = 0;
+    for (int start = 0; start < batch.size(); start = stepEnd(batch, start)) {
+      largest = Math.max(largest, batch.bytes(start, batch.groupEnd(start)));
+      steps++;
+    }
+    return lanes.times.outlast(largest, (steps - 1) * slicing.roundTrips()) ? largest : 0;
+  }
+
+  private boolean isLargeGroup(LanedBatch batch, int start) {
+    return slicing.isLarge(batch.bytes(start, batch.groupEnd(start)));
+  }
+
+  /** The first operation after the step that begins with this one, in a batch with slices. */
+  private int stepEnd(LanedBatch batch, int start) {
+    int end = batch.groupEnd(start);
+    if (!isLargeGroup(batch, start)) {
+      while (end < batch.size() && !isLargeGroup(batch, end)) {
+        end = batch.groupEnd(end);
+      }
+    }
+    return end;
   }
 
   /** All threads start lanes in the same order, so two never wait for room that the other holds. */
   private void startStep(LanedBatch batch, Duration deadline)
       throws TransferException, InterruptedException {
-    batch.lanes.clear();
+    int start = batch.next;
+    boolean isWhole = batch.lanes.size() == 1;
+    batch.next = isWhole ? batch.size() : stepEnd(batch, start);
+    batch.stepBytes = batch.bytes(start, batch.next);
     batch.started = 0;
     batch.awaited = 0;
-    if (batch.next < batch.size() && isLarge(batch.operation(batch.next).length)) {
-      addSlices(batch, batch.operation(batch.next++));
-    } else {
-      batch.lanes.add(first);
-      addSmall(batch, deadline);
-    }
-    boolean isPrompt = !isLarge(batch.longest()) && !first.needsAliases();
-    for (; batch.started < batch.lanes.size(); batch.started++) {
+    batch.used =
+        isWhole || !isLargeGroup(batch, start)
+            ? 1
+            : Math.min(batch.lanes.size(), slicing.linksFor(batch.stepBytes));
+    deal(batch, start, deadline);
+    for (; batch.started < batch.used; batch.started++) {
       Lane lane = batch.lanes.get(batch.started);
+      boolean isPrompt = isWhole && !lane.needsAliases();
       lane.connection.start(batch.on(lane), isPrompt ? deadline : timeLeft(batch));
       batch.hasBegun = true;
     }
   }
 
-  private void addSmall(LanedBatch batch, Duration deadline)
+  /**
+   * Divides the bytes of a step evenly among the lanes that it uses. Slices end at aligned
+   * addresses of the peer, so no word is torn.
+   */
+  private void deal(LanedBatch batch, int start, Duration deadline)
       throws TransferException, InterruptedException {
-    Batch device = batch.on(first);
-    device.clear();
-    while (batch.next < batch.size() && !isLarge(batch.operation(batch.next).length)) {
-      LanedBatch.Operation operation = batch.operation(batch.next++);
-      first.add(device, operation, 0, operation.length, deadline);
+    for (int i = 0; i < batch.used; i++) {
+      batch.on(batch.lanes.get(i)).clear();
+    }
+    int alignment = Math.min(Block.BYTES, slicing.leastBytes());
+    int slice = 0;
+    long before = 0;
+    for (int i = start; i < batch.next; i++) {
+      LanedBatch.Operation operation = batch.operation(i);
+      for (int from = 0; from < operation.length; ) {
+        long sliceEnd = batch.stepBytes * (slice + 1) / batch.used - before;
+        boolean endsSlice = sliceEnd < operation.length;
+        long to =
+            endsSlice
+                ? sliceEnd - Math.floorMod(operation.remoteAddress + sliceEnd, alignment)
+                : operation.length;
+        if (to > from) {
+          Lane lane = batch.lanes.get(slice);
+          lane.add(batch.on(lane), operation, from, (int) to - from, deadline);
+          from = (int) to;
+        }
+        slice += endsSlice ? 1 : 0;
+      }
+      before += operation.length;
     }
   }
 
-  /** Slices end at aligned addresses of the peer, so no word is torn. */
-  private void addSlices(LanedBatch batch, LanedBatch.Operation operation)
-      throws TransferException, InterruptedException {
-    lanes.choose(operation.length / leastSliceBytes, batch.lanes);
-    int count = batch.lanes.size();
-    int from = 0;
-    for (int i = 1; i <= count; i++) {
-      int to = (int) ((long) operation.length * i / count);
-      if (i < count) {
-        to -= Math.floorMod(operation.remoteAddress + to, Math.min(Block.BYTES, leastSliceBytes));
-      }
-      Lane lane = batch.lanes.get(i - 1);
-      batch.on(lane).clear();
-      lane.add(batch.on(lane), operation, from, to - from, timeLeft(batch));
-      from = to;
+  /** Waits for the step, and learns from its time. */
+  private void finishStep(LanedBatch batch) throws TransferException, InterruptedException {
+    awaitStep(batch);
+    if (!batch.isAlone || batch.stepBytes == 0) {
+      return;
     }
+    long now = environment.nanos();
+    if (batch.stepBytes >= slicing.leastBytes()) {
+      lanes.times.onBytes(batch.stepBytes / batch.used, now - batch.stepStartNanos);
+    } else if (batch.stepBytes <= Block.BYTES) {
+      lanes.times.onRoundTrip(now - batch.stepStartNanos);
+    }
+    batch.stepStartNanos = now;
   }
 
   private static void awaitStep(LanedBatch batch) throws TransferException, InterruptedException {
@@ -167,6 +221,7 @@ public final class LanedConnection implements Connection {
         interrupted |= e instanceof InterruptedException; // the caller has the first failure
       }
     }
+    lanes.giveBack(batch);
     if (interrupted) {
       Thread.currentThread().interrupt();
     }
@@ -175,14 +230,17 @@ public final class LanedConnection implements Connection {
   @Override
   public void executeUninterruptibly(Batch work, Duration deadline) throws TransferException {
     LanedBatch batch = (LanedBatch) work;
-    if (isLarge(batch.longest()) || first.needsAliases()) {
+    if (slicing.isLarge(batch.bytes()) || first.needsAliases()) {
       executeAside(batch, deadline);
       return;
     }
     try {
-      batch.next = 0;
-      addSmall(batch, deadline);
-      first.connection.executeUninterruptibly(batch.on(first), deadline);
+      Batch device = batch.on(first);
+      device.clear();
+      for (int i = 0; i < batch.size(); i++) {
+        first.add(device, batch.operation(i), 0, batch.operation(i).length, deadline);
+      }
+      first.connection.executeUninterruptibly(device, deadline);
     } catch (TransferException e) {
       close();
       throw e;
@@ -234,6 +292,11 @@ public final class LanedConnection implements Connection {
   @Override
   public long ticket() {
     return first.connection.ticket();
+  }
+
+  @Override
+  public void leaveFenceToOwner() {
+    first.connection.leaveFenceToOwner();
   }
 
   @Override

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +35,8 @@ public final class LanedFabric implements Fabric {
   private final Map<Integer, MirroredMemory> byLocalKey = new ConcurrentHashMap<>();
   private final Map<Integer, MirroredMemory> byRemoteKey = new ConcurrentHashMap<>();
   private final LaneTraffic traffic = new LaneTraffic();
+  private final LaneBudget budget;
+  private final AtomicLongArray linkLoads;
 
   private interface Registering {
     RegisteredMemory with(Fabric device) throws IOException;
@@ -45,11 +48,23 @@ public final class LanedFabric implements Fabric {
   public LanedFabric(List<Fabric> devices, LaneOptions options) {
     this.devices = List.copyOf(devices);
     this.options = options;
+    budget = new LaneBudget(options);
+    linkLoads = new AtomicLongArray(options.links());
     limits = devices.size() == 1 ? device(0).limits() : device(0).limits().withoutAtomics();
   }
 
   LaneOptions options() {
     return options;
+  }
+
+  /** For the lanes that this host opens. */
+  LaneBudget budget() {
+    return budget;
+  }
+
+  /** By link: the bytes of the batches in flight, to all peers. */
+  AtomicLongArray linkLoads() {
+    return linkLoads;
   }
 
   public LaneTraffic traffic() {

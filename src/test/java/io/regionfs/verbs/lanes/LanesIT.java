@@ -43,7 +43,7 @@ class LanesIT {
 
   @Test
   void eitherLinkCanBeCutInTheMiddleOfAWrite() throws Exception {
-    try (ClusterFixture cluster = ClusterFixture.withLinks(2, 2, "--lanes=2")) {
+    try (ClusterFixture cluster = ClusterFixture.withLinks(2, 2, "--lanes=6")) {
       for (int link = 2; link >= 1; link--) {
         String name = "cut-" + link;
         Files.write(cluster.mnt(1).resolve(name), block(0));
@@ -87,7 +87,7 @@ class LanesIT {
             });
     DaemonThreads.start(writer, "writer");
     try {
-      await("all lanes are open", () -> lanes(cluster, "open").equals(List.of(2L, 2L)));
+      await("all lanes are open", () -> lanes(cluster, "open").equals(List.of(6L, 6L)));
       long before = lanes(cluster, "bytes").get(link - 1);
       await("the link carries bytes", () -> lanes(cluster, "bytes").get(link - 1) > before + BLOCK);
       cluster.cluster("cut", 2, link).succeeded();
