@@ -11,7 +11,7 @@ The cache excludes *.tmp. The calls are
   read NAME              in the cache; the answer is the version, or 'torn'
   list NAME              of the cache; the answer has the origin's names that are missing, and the excluded ones that are there
   make NAME              a symlink in the cache, and a file that is removed at once; the answer is 'torn' if that has other bytes
-  remove NAME            of an origin's file in the cache, which must be refused
+  change NAME            appends to an origin's file old-HOST-N in the cache and removes it; 'torn' if it had other bytes
 """
 
 import contextlib
@@ -28,6 +28,8 @@ from typing import Callable, List
 LINES = (1000, 300_000, 140_000)
 GROWING = 2
 MOST_MADE = 200
+OLD_FILES = 20
+OLD_LINES = 1000
 
 kind, top, origin = sys.argv[1], sys.argv[2], sys.argv[7]
 host, hosts, pause = int(sys.argv[3]), int(sys.argv[4]), float(sys.argv[6])
@@ -110,23 +112,32 @@ def wrongly_listed(_: str) -> List[object]:
     return [*(expected - names), *(name for name in names if name.endswith(".tmp"))]
 
 
-def make(name: str) -> List[object]:
-    path = os.path.join(top, kind, name)
-    os.symlink("nowhere", path)
-    directory = os.open(os.path.dirname(path), os.O_RDONLY)
+def sync_names() -> None:
+    directory = os.open(os.path.join(top, kind), os.O_RDONLY)
     try:
         os.fsync(directory)
     finally:
         os.close(directory)
+
+
+def make(name: str) -> List[object]:
+    path = os.path.join(top, kind, name)
+    os.symlink("nowhere", path)
+    sync_names()
     with open(path + ".index", "xb+", buffering=0) as file:
         os.unlink(path + ".index")  # so a loss of power leaves no unreadable file
         written = file.write(name.encode())
         return [] if os.pread(file.fileno(), 100, 0) == name.encode()[:written] else ["torn"]
 
 
-def remove(name: str) -> List[object]:
-    os.unlink(os.path.join(top, kind, name))
-    return []
+def change(name: str) -> List[object]:
+    path = os.path.join(top, kind, name)
+    with open(os.open(path, os.O_RDWR | os.O_APPEND), "ab+", buffering=0) as file:
+        os.unlink(path)
+        sync_names()
+        expected = line(name, 0) * OLD_LINES + b"+"[:file.write(b"+")]
+        file.seek(0)
+        return [] if file.readall() == expected else ["torn"]
 
 
 def main() -> None:
@@ -143,8 +154,8 @@ def main() -> None:
         elif choice < 0.35 and made < MOST_MADE:
             made += 1
             call(make, "make", f"new-{host}-{made}", failure="unknown")
-        elif choice < 0.38:
-            call(remove, "remove", f"{host}-{number}")
+        elif choice < 0.42:
+            call(change, "change", f"old-{random.randint(1, hosts)}-{random.randrange(OLD_FILES)}", failure="unknown")
         elif choice < 0.6:
             call(wrongly_listed, "list", ".")
         call(read, "read", f"{random.randint(1, hosts)}-{random.randrange(len(LINES))}")

@@ -4,6 +4,7 @@ import io.regionfs.posix.FileStat;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,10 +57,12 @@ public record ArchivedFile(
         xattrs, stripes);
   }
 
-  ArchivedFile withNames(String path, @Nullable String earlier) {
+  ArchivedFile withoutXattr(String attribute) {
+    Map<String, byte[]> others = new TreeMap<>(xattrs);
+    others.remove(attribute);
     return new ArchivedFile(
-        path, type, mode, uid, gid, major, minor, link, earlier, size, segments, accessed, modified,
-        xattrs, stripes);
+        name, type, mode, uid, gid, major, minor, link, sameAs, size, segments, accessed, modified,
+        others, stripes);
   }
 
   ArchivedFile withMode(int other) {

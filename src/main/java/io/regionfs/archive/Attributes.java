@@ -105,7 +105,8 @@ final class Attributes {
       boolean isSet =
           file.isDirectory()
               && (PlacementAttributes.ofDirectories().contains(attribute)
-                  || EvictionAttributes.isOfDirectory(attribute));
+                  || EvictionAttributes.isOfDirectory(attribute)
+                  || attribute.equals(Caches.HIDDEN));
       if (!ArchivedXattrs.isAcl(attribute) && !isSet) {
         attempt(
             NativeText.shown(attribute),

@@ -4,10 +4,16 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.NewNamesPage;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a copy of a tree needs to know about the caches in it. It takes what programs have made in a
@@ -20,13 +26,19 @@ public final class Caches {
 
   /** For the user, after the name of the highest copied directory of a writable cache. */
   public static final String ONLY_NEW_FILES =
-      "shows an origin, so only the files that programs have made in it are copied";
+      "shows an origin, so only the files that programs have made or changed in it are copied";
 
   private static final String NEEDS_UPGRADE =
       "the new files of a cache can be copied only when all replicas and hosts have this release:"
           + " finish the upgrade that 'regionfs status' shows, or leave the cache out";
 
-  private static final int OWNER = 0700;
+  /**
+   * The attribute of an archived directory with the names that programs have removed from the
+   * origin's, separated by slashes. It may have {@link NewNamesPage#OWN_RIGHTS}.
+   */
+  static final String HIDDEN = "user.regionfs.hidden";
+
+  private static final String NEWER = "user.regionfs.newer.";
 
   private Caches() {}
 
@@ -52,9 +64,80 @@ public final class Caches {
     return Arrays.equals(FilesAt.xattr(directory, path, "regionfs.writable"), new byte[] {'0'});
   }
 
-  /** Whether programs can make files in this inode of a writable cache. */
+  /** Whether this inode of a writable cache is a directory, and not one that its origin closes. */
   public static boolean takesEntries(FileStat stat) {
-    return stat.isDirectory() && (stat.mode() & OWNER) == OWNER;
+    return stat.isDirectory() && (stat.mode() & ~FileStat.TYPE) != 0;
+  }
+
+  /**
+   * Removes a name of a writable cache with all that is below it, as far as that shows the origin.
+   * Returns whether the name is free.
+   */
+  public static boolean removeOfOrigin(int parent, String name) throws SystemCallException {
+    FileStat stat = FilesAt.statIfThere(parent, name);
+    if (stat == null || !isOfOrigin(parent, name) || isTop(parent, name)) {
+      return stat == null;
+    }
+    if (takesEntries(stat) && !removeEntries(parent, name)) {
+      return false;
+    }
+    FilesAt.remove(parent, name, stat.isDirectory());
+    return true;
+  }
+
+  private static boolean isTop(int parent, String name) throws SystemCallException {
+    return FilesAt.xattr(parent, name, "regionfs.writable") != null;
+  }
+
+  private static boolean removeEntries(int parent, String name) throws SystemCallException {
+    int directory =
+        FilesAt.open(parent, name, LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW, 0);
+    try {
+      boolean isEmpty = true;
+      for (FilesAt.Entry entry : FilesAt.list(directory)) {
+        isEmpty &= removeOfOrigin(directory, entry.name());
+      }
+      return isEmpty;
+    } finally {
+      LibC.INSTANCE.close(directory);
+    }
+  }
+
+  /**
+   * The value of {@link #HIDDEN} for a directory; null if it needs none. A name that leads to a
+   * program's file is left out: a load replaces the origin's with that file, and shows the origin's
+   * if the copy lacks the file.
+   */
+  static byte @Nullable [] hiddenNames(int parent, String name) throws SystemCallException {
+    List<FilesAt.Entry> hidden = pages(parent, name, NewNamesPage.HIDDEN_ATTRIBUTE);
+    if (hidden.isEmpty()) {
+      return null;
+    }
+    Set<String> names = new TreeSet<>();
+    hidden.forEach(entry -> names.add(entry.name()));
+    pages(parent, name, NewNamesPage.ATTRIBUTE).stream()
+        .filter(entry -> entry.type() != FileStat.DIRECTORY)
+        .forEach(entry -> names.remove(entry.name()));
+    return names.isEmpty() ? null : String.join("/", names).getBytes(StandardCharsets.ISO_8859_1);
+  }
+
+  /** Empty if the directory lacks these attributes. */
+  private static List<FilesAt.Entry> pages(int parent, String name, String attribute)
+      throws SystemCallException {
+    List<FilesAt.Entry> entries = new ArrayList<>();
+    byte[] value = FilesAt.xattr(parent, name, attribute + 0);
+    while (value != null) {
+      NewNamesPage page = NewNamesPage.of(value);
+      page.entries().forEach(entry -> entries.add(new FilesAt.Entry(entry.name(), entry.type())));
+      value = page.next() == 0 ? null : FilesAt.xattr(parent, name, attribute + page.next());
+    }
+    return entries;
+  }
+
+  /** How many of the origins' files in and below a directory have changed since this time. */
+  public static long countNewer(String directory, Instant since) throws SystemCallException {
+    byte[] count = FilesAt.xattr(FilesAt.AT_FDCWD, directory, NEWER + since.toEpochMilli());
+    return count == null ? 0 : Long.parseLong(new String(count, StandardCharsets.US_ASCII));
   }
 
   /** What makes the path a free one, as {@code cp --backup=numbered} chooses it. */

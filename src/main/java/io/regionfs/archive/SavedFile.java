@@ -135,6 +135,11 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
         xattrs.put(attribute, value);
       }
     }
+    byte[] hidden =
+        stat.isDirectory() && Caches.isOfOrigin(root, name) ? Caches.hiddenNames(root, name) : null;
+    if (hidden != null) {
+      xattrs.put(Caches.HIDDEN, hidden);
+    }
     return xattrs;
   }
 

@@ -17,7 +17,7 @@ final class TarReader implements Members {
   private static final int BUFFER_BYTES = 1 << 20;
 
   /** Names and attributes of a file are not larger. */
-  private static final int MOST_HEADER_BYTES = 16 << 20;
+  static final int MOST_HEADER_BYTES = 16 << 20;
 
   private static final int OLD_PARTS = 386;
   private static final int OLD_PARTS_COUNT = 4;

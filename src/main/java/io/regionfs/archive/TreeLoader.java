@@ -179,7 +179,7 @@ public final class TreeLoader implements AutoCloseable {
           preparation.run();
         }
         try {
-          load(origins.placed(file), files);
+          load(file, files);
         } catch (SystemCallException e) {
           if (e.errno() == Errno.ENOSPC.code() || e.errno() == Errno.EDQUOT.code()) {
             throw e;
@@ -200,9 +200,6 @@ public final class TreeLoader implements AutoCloseable {
   /** Empty if that fails. The file is then loaded in its turn, which reports the reason. */
   public Optional<Reservation> reserve(ArchivedFile file) {
     try {
-      if (!origins.placed(file).name().equals(file.name())) {
-        return Optional.empty();
-      }
       List<String> names = FileNames.of(file.name());
       int parent = parent(names);
       int directory = directoryFor(file, parent, names);
@@ -236,6 +233,9 @@ public final class TreeLoader implements AutoCloseable {
     int parent = parent(names);
     String path = String.join("/", names);
     existing.prepareFor(path, file, parent);
+    if (origins.giveWay(file, path, parent, last(names))) {
+      made.add(path);
+    }
     if (file.isDirectory()) {
       makeDirectory(file, parent, names);
       return;
@@ -354,7 +354,8 @@ public final class TreeLoader implements AutoCloseable {
     String name = last(names);
     String path = String.join("/", names);
     FileStat old = FilesAt.statIfThere(parent, name);
-    if (old != null && old.isDirectory() && origins.takeIfOfOrigin(path, parent, name)) {
+    if (old != null && old.isDirectory() && origins.takeIfOfOrigin(file, path, parent, name)) {
+      directories.put(path, file);
       progress.file(!path.isEmpty());
       return;
     }
@@ -436,7 +437,9 @@ public final class TreeLoader implements AutoCloseable {
       try {
         List<String> names = FileNames.of(directory.name());
         Integer parent = parentIfThere(names);
-        if (parent != null) {
+        if (parent != null && origins.has(String.join("/", names))) {
+          finishInCache(directory, parent, names);
+        } else if (parent != null) {
           letEvict(directory, parent, names);
           finish(directory, parent, names);
         }
@@ -454,6 +457,16 @@ public final class TreeLoader implements AutoCloseable {
       existing.restoreMode(path, parent, last(names));
     } else {
       report(directory, attributes.apply(directory, existing.reachOf(path), parent, last(names)));
+    }
+  }
+
+  private void finishInCache(ArchivedFile member, int parent, List<String> names) {
+    ArchivedFile directory = origins.merged(member, String.join("/", names));
+    if (OriginNames.hasOwnRights(directory)) {
+      report(directory, attributes.apply(directory, Audience.EVERYBODY, parent, last(names)));
+    } else {
+      Attributes.applyExceptRights(directory, parent, last(names))
+          .forEach(failure -> progress.warning(directory.name(), failure));
     }
   }
 

@@ -46,6 +46,7 @@ public final class TreeSaver implements AutoCloseable {
   private static final int FIRST_BYTES = 256 << 10;
 
   private static final int PART_BYTES = 1 << 20;
+  private static final int MOST_HIDDEN_BYTES = TarReader.MOST_HEADER_BYTES - (1 << 20);
   private static final int PARTS_AHEAD = 8;
   private static final long FINDER_CHECK_MILLIS = 100;
 
@@ -229,7 +230,7 @@ public final class TreeSaver implements AutoCloseable {
     SavedFile file = read.file;
     String name = file.described().name();
     long start = writer.position();
-    writer.begin(striped.mark(Audiences.closedIfTop(root, file.described())));
+    writer.begin(striped.mark(Audiences.closedIfTop(root, fitting(file.described()))));
     CRC32C written = new CRC32C();
     String failure = writeBytes(file, read.first, writer, written);
     if (failure != null && writer.cutAt(start)) {
@@ -245,6 +246,18 @@ public final class TreeSaver implements AutoCloseable {
       progress.problem(name, change);
     }
     progress.file(!name.isEmpty());
+  }
+
+  /** A load would refuse the whole archive for a header that is too long. */
+  private ArchivedFile fitting(ArchivedFile file) {
+    byte[] hidden = file.xattrs().get(Caches.HIDDEN);
+    if (hidden == null || hidden.length <= MOST_HIDDEN_BYTES) {
+      return file;
+    }
+    progress.problem(
+        file.name(),
+        "too many of the origin's names were removed from it, so a load shows them again: use 'regionfs persist'");
+    return file.withoutXattr(Caches.HIDDEN);
   }
 
   /** Why the archive may not have the file as it was at one moment; null: it has. */

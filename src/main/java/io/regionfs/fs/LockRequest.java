@@ -18,4 +18,9 @@ public record LockRequest(long owner, boolean flock, Kind kind, long first, long
     EXCLUSIVE,
     UNLOCK
   }
+
+  /** The request that takes this lock back. */
+  LockRequest released() {
+    return new LockRequest(owner, flock, Kind.UNLOCK, first, last, pid);
+  }
 }

@@ -57,6 +57,8 @@ import org.jspecify.annotations.Nullable;
 public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private static final int MODE_BITS = 07777;
   private static final int SYMLINK_MODE = 0777;
+  private static final int PRIVATE_MODE = 0600;
+  private static final int RENAME_EXCHANGE = 2;
   private static final byte[] CAPABILITY = "security.capability".getBytes(StandardCharsets.UTF_8);
 
   private final Environment environment;
@@ -90,6 +92,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private final Map<NodeId, Boolean> programs = new ConcurrentHashMap<>();
 
   private final KnownDirectories directories;
+  private final CopyUps copyUps;
   private volatile @Nullable ForgetListener forgetListener;
 
   /**
@@ -123,7 +126,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.stores = new MappedStores(environment, inodes, evictor);
     evictor.onPagesGiven(this::onPagesGiven);
     this.exporters = new ExportedFiles(environment, metadata, regions, inodes);
-    this.sealedFiles = new SealedFile.Host(this::newLocks, exporters::isEnded);
+    this.copyUps = new CopyUps(environment, metadata, this, this::newCopy);
+    this.sealedFiles = new SealedFile.Host(this::newLocks, exporters::isEnded, this::copyToLock);
     this.lifetime = options.lifetime();
     this.replicas = options.replicas();
     this.attributes = new FileAttributes(environment, metadata, regions, inodes);
@@ -220,12 +224,33 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     try {
       return withRoom(directories.told(attributes.change(inode, change, caller)));
     } catch (FsException e) {
+      if (copyUps.cures(e, inode)) {
+        return changeCopy(metadata.attributes(inode), change, caller);
+      }
       return directories.change(inode, change, inodes.orStale(inode, e));
     } finally {
       if (change.mode() != null || change.gid() != null) {
         inodes.recalled(inode); // may have got privileges
       }
     }
+  }
+
+  /**
+   * The call may have come through a descriptor of the original, which cannot be resolved again. So
+   * the change is made here, and the answer shows the original. A truncation always has a path.
+   */
+  private Attributes changeCopy(Attributes original, AttributeChange change, Caller caller) {
+    InodeId inode = original.inode();
+    if (original.links() > 0 && change.leavesAlone(original)) {
+      return original;
+    }
+    Long size = change.size();
+    InodeId copy = copyUps.copy(inode, size == null ? CopyUps.WHOLE : size);
+    if (size != null) {
+      throw CopyUps.replaced(inode);
+    }
+    Attributes changed = setAttributes(copy, change, caller);
+    return copy.equals(inode) ? changed : original;
   }
 
   @Override
@@ -278,7 +303,17 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public Attributes link(InodeId inode, InodeId parent, Name name) {
-    return attributes.merged(metadata.link(inode, parent, name));
+    try {
+      return attributes.merged(metadata.link(inode, parent, name));
+    } catch (FsException e) {
+      if (!copyUps.cures(e, inode)) {
+        throw e;
+      }
+    }
+    if (!copyUps.copy(inode, CopyUps.WHOLE).equals(inode)) {
+      throw CopyUps.replaced(inode);
+    }
+    return metadata.link(inode, parent, name);
   }
 
   @Override
@@ -306,6 +341,39 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public void rename(InodeId oldParent, Name oldName, InodeId newParent, Name newName, int flags) {
+    try {
+      move(oldParent, oldName, newParent, newName, flags);
+    } catch (FsException e) {
+      if (e.errno() != Errno.EROFS) {
+        throw e;
+      }
+      copyToMove(oldParent, oldName, e);
+      if (flags == RENAME_EXCHANGE) {
+        copyToMove(newParent, newName, e);
+      }
+      move(oldParent, oldName, newParent, newName, flags);
+    }
+  }
+
+  /** EXDEV for a file that is too large, so that mv(1) copies it. */
+  private void copyToMove(InodeId parent, Name name, FsException refusal) {
+    Attributes moved = metadata.lookup(parent, name);
+    try {
+      if (!copyUps.canCopy(moved.inode())) {
+        return;
+      }
+      if (moved.size() > CopyUps.MOST_BYTES) {
+        throw new FsException(Errno.EXDEV, "a large file of a cache's origin cannot move", refusal);
+      }
+      InodeId unused = copyUps.copy(moved.inode(), CopyUps.WHOLE);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT) { // else the rename finds what has the name now
+        throw e;
+      }
+    }
+  }
+
+  private void move(InodeId oldParent, Name oldName, InodeId newParent, Name newName, int flags) {
     InodeId replaced = metadata.cachedChild(newParent, newName);
     Attributes before = leased(replaced);
     inodes.drop(metadata.rename(oldParent, oldName, newParent, newName, flags), before);
@@ -316,9 +384,22 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   /**
    * EISDIR or ELOOP if the inode is not a file. With O_TRUNC, the file is empty when this returns.
+   * ENOENT if the file had to be copied from a cache's origin: its name leads to the copy then.
    */
   @Override
   public OpenFile open(InodeId inode, int flags, Caller caller) {
+    try {
+      return openAsItIs(inode, flags, caller);
+    } catch (FsException e) {
+      if (!copyUps.cures(e, inode)) {
+        throw e;
+      }
+    }
+    InodeId unused = copyUps.copy(inode, OpenFlags.of(flags).truncate() ? 0 : CopyUps.WHOLE);
+    throw CopyUps.replaced(inode);
+  }
+
+  private OpenFile openAsItIs(InodeId inode, int flags, Caller caller) {
     OpenFlags wanted = OpenFlags.of(flags);
     evictions.opened(inode); // first, so that the answer to a recall cannot miss it
     OpenFile file = open(inode, wanted, (flags & OPEN_PAGED) != 0, caller);
@@ -424,6 +505,27 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, smallFiles, caller.pid());
   }
 
+  /** See {@link SealedFile.Host}. */
+  private @Nullable OpenFile copyToLock(Attributes original, boolean makes) {
+    InodeId inode = original.inode();
+    try {
+      InodeId copy = copyUps.existingCopy(inode);
+      if (copy == null
+          && makes
+          && original.size() <= CopyUps.MOST_BYTES
+          && copyUps.canCopy(inode)) {
+        copy = copyUps.copy(inode, CopyUps.WHOLE);
+      }
+      Caller owner = new Caller(original.uid(), original.gid(), 0);
+      return copy == null ? null : open(copy, OpenFlags.O_NOATIME, owner);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT && e.errno() != Errno.EROFS) {
+        throw e;
+      }
+      return null; // the file was removed, or this host only reads
+    }
+  }
+
   private FileLocks newLocks(InodeId inode) {
     return new FileLocks(environment, inode, metadata, regions, locks, keptPages::atLock, lease);
   }
@@ -478,6 +580,13 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public Created createUnnamed(InodeId parent, int mode, int flags, Caller caller) {
     return create(newFile(parent, null, mode, caller, true, flags), flags, caller);
+  }
+
+  /** It stands for a file that existed, so it does not end with a process. */
+  private Created newCopy(InodeId parent, Caller owner) {
+    NewInode file = new NewInode(parent, null, FileType.FILE, PRIVATE_MODE, owner);
+    return create(
+        file.home(self).copies(replicas).linkable(true).opened(true), OpenFlags.O_WRONLY, owner);
   }
 
   @SuppressWarnings("MustBeClosed") // closed by the file
@@ -588,6 +697,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   public void setXattr(InodeId inode, byte[] name, byte[] value, int flags, Caller caller) {
     try {
       xattrs.set(inode, name, value, flags, caller);
+    } catch (FsException e) {
+      if (ExtendedAttributes.isOwn(name) || !copyUps.cures(e, inode)) {
+        throw e;
+      }
+      xattrs.set(copyUps.copy(inode, CopyUps.WHOLE), name, value, flags, caller);
     } finally {
       inodes.recalled(inode); // may have got privileges
     }
@@ -595,7 +709,18 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public void removeXattr(InodeId inode, byte[] name) {
-    xattrs.remove(inode, name);
+    try {
+      xattrs.remove(inode, name);
+    } catch (FsException e) {
+      if (ExtendedAttributes.isOwn(name) || !copyUps.cures(e, inode)) {
+        throw e;
+      }
+      InodeId copy = copyUps.existingCopy(inode);
+      if (copy == null) {
+        throw new FsException(Errno.ENODATA, "an origin's file has no attributes", e);
+      }
+      xattrs.remove(copy, name);
+    }
   }
 
   /**

@@ -6,6 +6,7 @@ import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.LockRequest.Kind;
 import io.regionfs.fs.inodes.OpenInode;
 import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.model.Attributes;
@@ -16,6 +17,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.restart.LockRecords;
 import java.util.List;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -29,8 +31,13 @@ final class SealedFile implements OpenFile {
    * What all such files of a node share.
    *
    * @param ended asks the service whether a file has ended with its exporter
+   * @param copyToLock opens the {@linkplain CopyUps copy} of an origin's file, or returns null.
+   *     With true, it makes one if it can
    */
-  record Host(Function<InodeId, FileLocks> newLocks, Predicate<InodeId> ended) {}
+  record Host(
+      Function<InodeId, FileLocks> newLocks,
+      Predicate<InodeId> ended,
+      BiFunction<Attributes, Boolean, @Nullable OpenFile> copyToLock) {}
 
   private final Host host;
   private final OpenInodes.Hold hold;
@@ -47,6 +54,9 @@ final class SealedFile implements OpenFile {
 
   /** Null until a program asks for one. */
   private volatile @Nullable FileLocks locks;
+
+  /** The file that has replaced this one in a writable cache, once it has the locks. */
+  private volatile @Nullable OpenFile copy;
 
   @GuardedBy("this")
   private @Nullable LockRecords records;
@@ -189,9 +199,51 @@ final class SealedFile implements OpenFile {
     handle = ownHandle;
   }
 
+  /**
+   * A lock has to exclude the programs that have opened the file's copy, so it moves there. An
+   * exclusive one makes the copy when it has waited for all holders here, because its program or
+   * the next one is about to write.
+   */
   @Override
   public void lock(LockRequest request, boolean wait) {
-    locks().lock(request, wait, false);
+    OpenFile locked = copy;
+    if (locked == null) {
+      locks().lock(request, wait, false);
+      locked = file.hasOrigin() && request.kind() != Kind.UNLOCK ? moveToCopy(request) : null;
+    }
+    if (locked != null) {
+      locked.lock(request, wait);
+    }
+  }
+
+  /** Null if there is no copy. In all other cases the granted request is released here. */
+  private @Nullable OpenFile moveToCopy(LockRequest granted) {
+    boolean stays = false;
+    try {
+      OpenFile opened = host.copyToLock.apply(file, granted.kind() == Kind.EXCLUSIVE);
+      stays = opened == null;
+      return opened == null ? null : adopt(opened);
+    } finally {
+      if (!stays) {
+        locks().lock(granted.released(), false, false);
+      }
+    }
+  }
+
+  private OpenFile adopt(OpenFile opened) {
+    OpenFile earlier;
+    synchronized (this) {
+      earlier = copy;
+      if (earlier == null) {
+        if (records != null) {
+          opened.recordLocks(records, handle);
+        }
+        copy = opened;
+        return opened;
+      }
+    }
+    opened.close();
+    return earlier;
   }
 
   @Override
@@ -201,12 +253,13 @@ final class SealedFile implements OpenFile {
 
   @Override
   public @Nullable LockRequest conflicting(LockRequest request) {
-    return locks().conflicting(request);
+    OpenFile locked = copy;
+    return locked != null ? locked.conflicting(request) : locks().conflicting(request);
   }
 
   @Override
   public boolean grantsLocks() {
-    return locks().areGrantedHere();
+    return copy == null && locks().areGrantedHere();
   }
 
   /** Only shared fcntl(2) locks are possible, so none waits for the bytes of a former owner. */
@@ -218,12 +271,17 @@ final class SealedFile implements OpenFile {
   @Override
   public boolean hasLocks() {
     FileLocks taken = locks;
-    return taken != null && taken.holdsAny();
+    OpenFile locked = copy;
+    return (taken != null && taken.holdsAny()) || (locked != null && locked.hasLocks());
   }
 
   @Override
   public void flush(long lockOwner) {
     locks().endPosixLocks(lockOwner);
+    OpenFile locked = copy;
+    if (locked != null) {
+      locked.flush(lockOwner);
+    }
   }
 
   @Override
@@ -259,7 +317,8 @@ final class SealedFile implements OpenFile {
   @Override
   public void close() {
     FileLocks taken = locks;
-    try {
+    OpenFile locked = copy;
+    try (locked) {
       if (taken != null) {
         taken.close();
       }

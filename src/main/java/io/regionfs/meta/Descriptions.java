@@ -23,6 +23,7 @@ import io.regionfs.model.RequestProgress.Change;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.Close;
+import io.regionfs.proto.CopyUp;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Link;
 import io.regionfs.proto.Open;
@@ -55,6 +56,7 @@ final class Descriptions {
       case SET_XATTR -> xattr(op.getSetXattr().getInode(), it).with(GROWS).once(Change.SET_XATTR);
       case REMOVE_XATTR -> xattr(op.getRemoveXattr().getInode(), it).once(Change.REMOVE_XATTR);
       case CHANGE_CACHE -> changeCache(op.getChangeCache(), it);
+      case COPY_UP -> copyUp(op.getCopyUp(), it);
 
       // Opens and locks.
       case OPEN -> open(op.getOpen(), it);
@@ -205,6 +207,14 @@ final class Descriptions {
     return it.about(change.getDirectory())
         .endangers(entries.stream().map(CacheEntry::getReplaces).filter(id -> id != 0).toList())
         .withIf(onlyRemoves, USES_RESERVE);
+  }
+
+  private static Description copyUp(CopyUp copyUp, Description it) {
+    List<Long> original = List.of(copyUp.getOriginal());
+    long copy = copyUp.getCopy();
+    return it.about(copy == 0 ? original : List.of(copyUp.getOriginal(), copy))
+        .endangers(original)
+        .with(GROWS);
   }
 
   private static Description open(Open open, Description it) {

@@ -14,6 +14,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -146,6 +147,29 @@ public interface Metadata extends AutoCloseable {
    * EOPNOTSUPP during an upgrade.
    */
   DirectoryPage listNew(InodeId directory, long afterCookie);
+
+  /**
+   * Further {@link io.regionfs.model.NewNamesPage#HIDDEN_ATTRIBUTE hidden names} of a cache's
+   * directory, as ISO 8859-1; none at the end. A page fits into an extended attribute. EOPNOTSUPP
+   * during an upgrade.
+   *
+   * @param known how many the caller has already
+   */
+  List<String> hiddenNames(InodeId directory, int known);
+
+  /**
+   * How many files below the directory show an origin's file of a writable cache that has changed
+   * since this time. EOPNOTSUPP during an upgrade.
+   */
+  long countNewerAtOrigins(InodeId directory, Instant since);
+
+  /**
+   * Gives the name and the rights of an origin's file in a writable cache to an unnamed file.
+   * ENOENT if the original has lost its name.
+   *
+   * @param copy null for a symbolic link, which becomes an ordinary one
+   */
+  void copyUp(InodeId original, @Nullable InodeId copy);
 
   /**
    * The regular files of the page that listed this file, in their order. It is the same object for
@@ -376,6 +400,9 @@ public interface Metadata extends AutoCloseable {
   default void onBehalfOf(Requester requester, Runnable request) {
     request.run();
   }
+
+  /** Makes calls of the node's own, also in the middle of a program's request. */
+  <T> T onOwnBehalf(Supplier<T> calls);
 
   /**
    * Returns when everything that this node has changed is committed. Only changes in directories

@@ -41,7 +41,10 @@ public final class Revision {
   /** A file that is made or written gets a version of its bytes. */
   public static final int VERSIONS_DATA = 5;
 
-  public static final int LATEST = 5;
+  /** Programs can remove and replace the origin's names in a writable cache. */
+  public static final int CHANGES_CACHES = 6;
+
+  public static final int LATEST = 6;
 
   private Revision() {}
 }

@@ -22,6 +22,9 @@ public final class VersionGate {
   /** The name of the row for the promise that all hosts have written their mappings back. */
   public static final String WRITE_BACK = "write_back";
 
+  /** The name of the row for changes of the origin's files in a writable cache. */
+  public static final String COPY_UP = "Operation.copy_up";
+
   /** What this release has added. The next release deletes these rows. */
   static final List<Row> TABLE =
       List.of(
@@ -30,6 +33,9 @@ public final class VersionGate {
           new Row(10, "CacheEntry.identity", Until.UNUSED, "the identity of an origin's file"),
           new Row(10, "CacheOptions.immutable", Until.REFUSED, "an immutable cache"),
           new Row(10, "ListQuery.only_new", Until.REFUSED, "a copy of a cache's new files"),
+          new Row(10, COPY_UP, Until.REFUSED, "a change of an origin's file in a cache"),
+          new Row(10, "Query.hidden_names", Until.REFUSED, "a list of a cache's removed names"),
+          new Row(10, "Query.newer_files", Until.REFUSED, "a count of an origin's newer files"),
           new Row(10, "Open.mapper", Until.UNUSED, "the mark for a lost host's mappings"),
           new Row(10, "Query.paths_of", Until.REFUSED, "the present path of a file"),
           new Row(10, WRITE_BACK, Until.REFUSED, "a write-back on all hosts"));

@@ -38,6 +38,16 @@ public record AttributeChange(
     return new AttributeChange(null, null, null, null, null, null, kill);
   }
 
+  /** Whether a file without privileges has all that this sets, as after a second chmod -R. */
+  public boolean leavesAlone(Attributes file) {
+    return size == null
+        && atime == null
+        && mtime == null
+        && (mode == null || mode == file.mode())
+        && (uid == null || uid == file.uid())
+        && (gid == null || gid == file.gid());
+  }
+
   public AttributeChange withoutSize() {
     return new AttributeChange(mode, uid, gid, null, atime, mtime, kill);
   }

@@ -16,6 +16,15 @@ public record NewNamesPage(List<Entry> entries, long next) {
   public static final String ATTRIBUTE = "user.regionfs.new.";
 
   /**
+   * The same for the hidden names: those that programs have taken from the origin's files and
+   * directories. Their types are 0.
+   */
+  public static final String HIDDEN_ATTRIBUTE = "user.regionfs.hidden.";
+
+  /** Is among the hidden names if a program has replaced the rights of the directory itself. */
+  public static final String OWN_RIGHTS = ".";
+
+  /**
    * @param name its bytes as ISO 8859-1
    * @param type the S_IFMT bits
    */

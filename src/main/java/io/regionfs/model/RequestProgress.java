@@ -1,5 +1,6 @@
 package io.regionfs.model;
 
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +30,17 @@ public interface RequestProgress {
   static RequestProgress of(@Nullable Change change) {
     RequestProgress current = change == null ? null : CURRENT.get();
     return current != null && current.change() == change ? current : NONE;
+  }
+
+  /** Makes changes that the thread's request has not asked for, and notes nothing of them. */
+  static <T> T without(Supplier<T> changes) {
+    RequestProgress current = CURRENT.get();
+    CURRENT.set(null);
+    try {
+      return changes.get();
+    } finally {
+      CURRENT.set(current);
+    }
   }
 
   default @Nullable Change change() {

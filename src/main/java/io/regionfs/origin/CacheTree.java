@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.IntPredicate;
 
 /** The inodes of one cache at the metadata service. Names are bytes as ISO 8859-1. */
@@ -173,6 +174,35 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
     return all;
   }
 
+  /** The names that programs have taken from the origin's entries of a writable cache. */
+  Set<String> hiddenNames(InodeId directory) {
+    List<String> names = new ArrayList<>();
+    try {
+      List<String> page;
+      do {
+        page = metadata.hiddenNames(directory, names.size());
+      } while (names.addAll(page));
+    } catch (FsException e) {
+      if (e.errno() != Errno.EOPNOTSUPP) { // no name is hidden before an upgrade has ended
+        throw e;
+      }
+    }
+    return Set.copyOf(names);
+  }
+
+  /** Whether a directory of the origin is still there. Programs can remove a writable cache's. */
+  boolean showsDirectory(String path) {
+    try {
+      Attributes found = lookup(path);
+      return found.type() == FileType.DIRECTORY && isImported(found);
+    } catch (FsException e) {
+      if (e.errno() != Errno.ENOENT && e.errno() != Errno.ENOTDIR) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
   /** What has the path now. ENOENT. */
   Attributes lookup(String path) {
     Attributes found = metadata.attributes(top);
@@ -205,6 +235,17 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
    * @param goOn is told how many names were removed since its last call
    */
   Emptied empty(InodeId directory, boolean writable, IntPredicate goOn) {
+    try {
+      return removeEntries(directory, writable, goOn);
+    } catch (FsException e) {
+      if (!writable || e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return Emptied.WHOLLY; // a program has removed the directory
+    }
+  }
+
+  private Emptied removeEntries(InodeId directory, boolean writable, IntPredicate goOn) {
     Emptied result = Emptied.WHOLLY;
     long after = 0;
     while (true) {

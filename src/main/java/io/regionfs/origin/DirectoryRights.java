@@ -76,7 +76,7 @@ final class DirectoryRights {
   void widen() throws IOException {
     for (Map.Entry<String, Rights> due : wider.entrySet()) {
       Found now = examine(due.getKey());
-      if (now.rights().equals(due.getValue())) {
+      if (now.rights().equals(due.getValue()) && tree.showsDirectory(due.getKey())) {
         follow(tree.lookup(due.getKey()).inode(), now);
       }
     }

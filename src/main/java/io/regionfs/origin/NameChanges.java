@@ -154,7 +154,10 @@ record NameChanges(
   boolean differs(Attributes cached, Found found) {
     FileStat stat = found.stat();
     Version version = Version.of(cached);
-    boolean sameTimes = version.hasTimesOf(Version.of(stat));
+    boolean sameTimes =
+        (writable && cached.type() == FileType.DIRECTORY)
+            ? version.ctime() == Version.of(stat).ctime() // programs move the other time
+            : version.hasTimesOf(Version.of(stat));
     boolean same =
         switch (cached.type()) {
           case FILE -> version.isOf(stat);

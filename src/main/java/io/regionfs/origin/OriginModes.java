@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param reader the cache's user
  * @param guarded as in {@code CacheRecord}
- * @param writable whether programs may make files in the cache
+ * @param writable whether programs may change the cache
  */
 record OriginModes(Filesystems filesystems, Credentials reader, boolean guarded, boolean writable) {
   /** A user and a group that have no files. The next number is that of "nobody", who has some. */
@@ -49,6 +49,7 @@ record OriginModes(Filesystems filesystems, Credentials reader, boolean guarded,
     boolean restricted = refused || mode != shown;
     if (owner != stat.uid()) {
       mode = (mode & ~Rights.OWNER_BITS) | ofReader(directory, name, stat, shown != plain) << 6;
+      mode |= writable ? plain & WRITE << 6 : 0; // the reader owns the copy
     }
     Rights rights = new Rights(refused ? reader.uid() : owner, stat.gid(), mode);
     boolean takesFiles = writable && stat.isDirectory();

@@ -138,7 +138,17 @@ final class TreeImport {
     } catch (IOException e) {
       failed(path, String.valueOf(e.getMessage()));
     } catch (RuntimeException e) {
-      stop(path, e);
+      if (!isRemovedByProgram(path)) {
+        stop(path, e);
+      }
+    }
+  }
+
+  private boolean isRemovedByProgram(String directory) {
+    try {
+      return changes.writable() && !directory.isEmpty() && !tree.showsDirectory(directory);
+    } catch (FsException e) {
+      return false; // the import reports the failure that has led here
     }
   }
 
@@ -156,6 +166,9 @@ final class TreeImport {
     try (listing) {
       Map<String, Present> present = tree.list(directory);
       Set<String> listed = new LinkedHashSet<>(listing.names());
+      if (changes.writable()) {
+        listed.removeAll(tree.hiddenNames(directory));
+      }
       Deque<Step> left = new ConcurrentLinkedDeque<>();
       for (List<String> names : batches(List.copyOf(listed))) {
         left.add(() -> importNames(directory, path, names, present));

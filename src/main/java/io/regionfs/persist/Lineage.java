@@ -3,7 +3,6 @@ package io.regionfs.persist;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.archive.Caches;
 import io.regionfs.archive.OwnDirectories;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.DurableFiles;
@@ -21,8 +20,8 @@ import java.util.Optional;
  * Extended attributes of a directory that say which generations it has written or loaded. Only such
  * a directory may continue a target. Each value begins with the directory's inode number, so that
  * it does not count on a copy. Only its owner can mark a sticky directory, so other users mark a
- * hidden subdirectory, as all do in a writable cache. A filesystem without attributes, such as NFS
- * 3, remembers nothing: there a directory continues only what the same process has written.
+ * hidden subdirectory. A filesystem without attributes, such as NFS 3, remembers nothing: there a
+ * directory continues only what the same process has written.
  */
 final class Lineage implements AutoCloseable {
   private static final String PREFIX = "user.regionfs-persist.";
@@ -61,15 +60,13 @@ final class Lineage implements AutoCloseable {
     int user = LibC.INSTANCE.getuid();
     String name = OwnDirectories.PREFIX + Integer.toUnsignedString(user);
     boolean isOthers = (stat.mode() & STICKY) != 0 && user != 0 && user != stat.uid();
-    if (!isOthers && !Caches.isOfOrigin(directory, ".")) {
+    if (!isOthers) {
       return ".";
     }
     try {
       FilesAt.makeDirectory(directory, name, 0700);
     } catch (SystemCallException e) {
-      if (!isOthers && e.errno() != Errno.EEXIST.code()) {
-        return "."; // a read-only cache, which refuses the mark too
-      } else if (e.errno() != Errno.EEXIST.code()) {
+      if (e.errno() != Errno.EEXIST.code()) {
         throw e;
       }
     }

@@ -12,12 +12,15 @@ import java.util.stream.Collectors;
 /**
  * A file of a cache is read in one version that its origin has had, and no host reads an older one
  * than any host has before. The loss of a host is never EIO. After a refresh, the cache has the
- * last versions and the names that programs have made. It never has an excluded name, and never
- * lacks one of the origin.
+ * last versions and the names that programs have made. It never has an excluded name, and lacks
+ * only those of the origin that programs have removed. A copy for writing has the origin's bytes.
  */
 final class OriginCheck implements Check {
   /** As in origin.py. */
   private static final List<Integer> LINES = List.of(1000, 300_000, 140_000);
+
+  private static final int OLD_FILES = 20;
+  private static final int OLD_LINES = 1000;
 
   /** Makes an origin with version 0 of all files. */
   static void fill(OutsideOrigin origin, int hosts) throws IOException, InterruptedException {
@@ -26,6 +29,10 @@ final class OriginCheck implements Check {
       for (int kind = 0; kind < LINES.size(); kind++) {
         String name = host + "-" + kind;
         origin.put(name, (line(name, 0) + "\n").repeat(LINES.get(kind)));
+      }
+      for (int number = 0; number < OLD_FILES; number++) {
+        String name = "old-" + host + "-" + number;
+        origin.put(name, (line(name, 0) + "\n").repeat(OLD_LINES));
       }
     }
   }
@@ -50,11 +57,9 @@ final class OriginCheck implements Check {
       String name = call.request().get(1);
       if (call.is("read") && call.answer().contains("EIO")) {
         findings.add("the file was not loaded again: " + call);
-      } else if (call.is("remove") && call.isDone()) {
-        findings.add("a file of the origin was removed: " + call);
-      } else if (call.is("make") && call.answer().contains("EROFS")) {
+      } else if ((call.is("make") || call.is("change")) && call.answer().contains("EROFS")) {
         findings.add("the cache is not writable any more: " + call);
-      } else if ((call.is("list") || call.is("make"))
+      } else if ((call.is("list") || call.is("make") || call.is("change"))
           && call.isDone()
           && !call.answer().isEmpty()) {
         findings.add("wrong names or bytes: " + call);
@@ -84,6 +89,9 @@ final class OriginCheck implements Check {
     calls.stream()
         .filter(call -> call.is("make") && call.isDone() && !lines.contains(call.request().get(1)))
         .forEach(call -> findings.add("not kept by a refresh: " + call));
+    calls.stream()
+        .filter(call -> call.is("change") && call.isDone() && lines.contains(call.request().get(1)))
+        .forEach(call -> findings.add("a removed name of the origin is back: " + call));
     Map<String, Call> last = new TreeMap<>();
     calls.stream()
         .filter(call -> call.is("replace"))

@@ -43,7 +43,6 @@ import org.junit.jupiter.api.io.TempDir;
 @SuppressWarnings("NullAway.Init") // set before each test
 class CacheNamesTest {
   private static final Name INDEX = Name.of("index");
-  private static final Name DATA = Name.of("data");
 
   @TempDir private Path here;
   private final SimulatedCluster cluster = new SimulatedCluster(SEED, Duration.ZERO);
@@ -205,21 +204,15 @@ class CacheNamesTest {
   }
 
   @Test
-  void programsMakeFilesBesideThoseOfTheOriginButChangeNoneOfThose() {
+  void programsMakeFilesBesideThoseOfTheOriginButNeitherMoveNorSealItsDirectories() {
     write("data", "d/data");
     TestCache cache = writable();
     FileSystem files = second.files();
     InodeId directory = cache.inode(second, "d");
-    InodeId data = cache.inode(second, "data");
     InodeId index = makeIndex(cache.top);
     Name other = Name.of("other");
 
-    assertFails(Errno.EROFS, () -> files.open(data, O_RDWR, CALLER).close());
-    assertFails(Errno.EROFS, () -> files.unlink(cache.top, DATA));
-    assertFails(Errno.EROFS, () -> files.link(data, cache.top, other));
-    assertFails(Errno.EROFS, () -> files.rename(cache.top, DATA, cache.top, other, 0));
-    assertFails(Errno.EROFS, () -> files.rename(cache.top, INDEX, cache.top, DATA, 0));
-    assertFails(Errno.EROFS, () -> files.rename(cache.top, Name.of("d"), InodeId.ROOT, other, 0));
+    assertFails(Errno.EXDEV, () -> files.rename(cache.top, Name.of("d"), InodeId.ROOT, other, 0));
     assertFails(Errno.EROFS, () -> ModelFiles.seal(second, directory));
 
     files.open(index, O_RDWR, CALLER).close();
@@ -264,10 +257,14 @@ class CacheNamesTest {
   }
 
   private List<String> newNames(InodeId directory) {
+    return names(directory, NewNamesPage.ATTRIBUTE);
+  }
+
+  private List<String> names(InodeId directory, String prefix) {
     List<String> names = new ArrayList<>();
     long next = 0;
     do {
-      byte[] attribute = (NewNamesPage.ATTRIBUTE + next).getBytes(StandardCharsets.UTF_8);
+      byte[] attribute = (prefix + next).getBytes(StandardCharsets.UTF_8);
       NewNamesPage page = NewNamesPage.of(first.files().xattr(directory, attribute));
       page.entries().forEach(entry -> names.add(entry.name()));
       next = page.next();
@@ -291,11 +288,26 @@ class CacheNamesTest {
   }
 
   @Test
+  void manyRemovedNamesStayHiddenAndComeInPages() {
+    List<String> names = IntStream.range(0, 300).mapToObj(i -> "n".repeat(250) + i).toList();
+    names.forEach(name -> write("d/" + name));
+    TestCache cache = writable();
+    InodeId directory = cache.inode(second, "d");
+
+    names.forEach(name -> second.files().unlink(directory, Name.of(name)));
+
+    assertThat(cache.refresh(first).added()).isZero();
+    assertThat(newNames(cache.top)).containsExactly("d");
+    assertThat(names(directory, NewNamesPage.HIDDEN_ATTRIBUTE)).isEqualTo(names);
+  }
+
+  @Test
   void theRemovalOfACacheLeavesNewFilesInOrdinaryDirectories() {
     write("data", "d/deep/data", "other/data");
     TestCache cache = writable();
     InodeId deep = cache.inode(second, "d/deep");
     InodeId index = makeIndex(deep);
+    second.files().unlink(deep, Name.of("data"));
 
     assertThat(first.caches().remove(new CacheMessages.Remove(cache.top.value())).finished())
         .isTrue();

@@ -138,7 +138,7 @@ class CacheRuleIT {
     String job =
         """
         mkdir $M/job; $R cache add --writable --exclude .snapshot set $M/job/set
-        cd $M/job/set/train; [ ! -w a ]; [ ! -e ../.snapshot ]
+        cd $M/job/set/train; [ -w a ]; [ ! -e ../.snapshot ]
         new=$(mktemp -p .); wc -c <a >$new; mv $new index; mkdir -p more/deep; echo x >more/deep/x
         $R prefetch ..; $R cache refresh ..; $R seal ..; cd /
         [ "$(getfattr --only-values -n user.regionfs.origin $M/job/set/train/a 2>/dev/null)" = train/a ]
@@ -150,7 +150,7 @@ class CacheRuleIT {
         .contains(
             "2 files sealed", "set/train/index\nset/train/more/", "is an ordinary directory now")
         .endsWith("\n./set/train/index\n./set/train/more/deep/x\n5\n");
-    assertThat(done.err()).contains("only the files that programs have made in it");
+    assertThat(done.err()).contains("only the files that programs have made or changed in it");
     assertThat(cluster.directory.resolve("set/train").toFile().list()).containsExactly("a");
   }
 

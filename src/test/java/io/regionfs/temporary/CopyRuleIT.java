@@ -86,18 +86,22 @@ class CopyRuleIT {
 
   @Test
   @Tag("full")
-  void aNewFileComesBackBesideOneThatTheOriginHasGotSince() throws Exception {
+  void newAndChangedFilesComeBackOnTopOfThoseOfTheOrigin() throws Exception {
     String script =
         """
         job --hosts gpu01 --persist w/data=target --stage-out out --stage-out-from w/data/train -- '
           echo mine >/tmp/m/w/data/train/index'
         cat out/index out/cats/sample; echo; stat -c %a out
         echo theirs >origin/train/index
-        job --hosts gpu01 --persist w/data=target -- 'cd /tmp/m/w/data/train; cat index index.~1~'
+        job --hosts gpu01 --persist w/data=target --stage-out changed -- '
+          cd /tmp/m/w/data; cat train/index; echo " and more" >>train/cats/sample'
+        cat changed/w/data/train/cats/sample
+        job --hosts gpu01 --stage-in changed -- 'cd /tmp/m/w/data/train; cat index cats/sample'
         """;
     try (SshHosts hosts = new SshHosts(1)) {
       assertThat(hosts.on("gpu01", start() + script).succeeded().out())
-          .isEqualTo("mine\n/train/cats\n755\ntheirs\nmine\n");
+          .isEqualTo(
+              "mine\n/train/cats\n755\nmine\n/train/cats and more\nmine\n/train/cats and more\n");
     }
   }
 }

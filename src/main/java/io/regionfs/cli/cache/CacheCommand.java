@@ -105,8 +105,8 @@ public final class CacheCommand implements Runnable {
       @Option(
               names = "--writable",
               description =
-                  "Let programs make files beside those of the origin, such as indexes. The new"
-                      + " files never reach the origin.")
+                  "Let programs change the cache like a private copy of the origin, for example to"
+                      + " add indexes. The origin never changes.")
           boolean writable,
       @Option(
               names = "--immutable",
@@ -219,7 +219,7 @@ public final class CacheCommand implements Runnable {
       out.println("  origin     " + cache.origin());
       cache.excluded().forEach(glob -> out.println("  excluded   " + glob));
       if (cache.writable()) {
-        out.println("  writable   programs may make files here");
+        out.println("  writable   programs may make and change files here");
       }
       out.println(
           "  files      " + Counts.format(cache.files()) + " with " + Sizes.format(cache.bytes()));

@@ -22,7 +22,7 @@ import java.util.Optional;
 /**
  * What a directory has before it becomes a writable cache, such as the new files of an earlier job
  * after a stage-in. Only an empty directory can become a cache. So they wait in a private directory
- * beside it during the import, and are then put among the origin's files. Paths are {@link
+ * beside it during the import, and are then put on top of the origin's files. Paths are {@link
  * NativeText}.
  */
 record EarlierFiles(String directory, String waiting, PrintWriter err) {
@@ -121,16 +121,22 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
       } else if (hasSameBytes(earlier, place)) {
         FilesAt.remove(FilesAt.AT_FDCWD, earlier, false);
       } else {
-        String beside = place + Caches.freeSuffix(FilesAt.AT_FDCWD, place);
-        move(earlier, beside);
-        moved.add(beside);
-        err.println(
-            TerminalText.escape(
-                "the origin has %s too, so the earlier file is kept as %s"
-                    .formatted(NativeText.shown(place), NativeText.shown(beside))));
+        cover(earlier, place, there);
+        moved.add(place);
       }
     }
     FilesAt.remove(FilesAt.AT_FDCWD, from, true);
+  }
+
+  private void cover(String earlier, String place, FileStat there) throws SystemCallException {
+    if (there.modified().isAfter(FilesAt.stat(earlier).modified())) {
+      err.println(
+          TerminalText.escape(
+              "the earlier file %s hides a newer one of the origin"
+                  .formatted(NativeText.shown(place))));
+    }
+    boolean unused = Caches.removeOfOrigin(FilesAt.AT_FDCWD, place); // else the move fails
+    move(earlier, place);
   }
 
   private static boolean hasSameBytes(String earlier, String place) {

@@ -36,7 +36,7 @@ public final class JobCacheOptions {
   @Option(
       names = "--cache-writable",
       description =
-          "Let the command make files in the caches. They never reach the origins, but --persist and --stage-out copy them.")
+          "Let the command change the caches like private copies. The origins never change, but --persist and --stage-out copy the new and changed files.")
   private boolean writable;
 
   @Option(

@@ -2,6 +2,7 @@ package io.regionfs.cli.up;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.Persisted;
+import io.regionfs.archive.Caches;
 import io.regionfs.archive.Progress;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.cli.persist.Schedule;
@@ -157,6 +158,7 @@ final class PersistedDirectories implements AutoCloseable {
                 Counts.files(manifest.files().size()),
                 Sizes.format(manifest.bytes())));
     RecordedPath.warning(manifest, directory.path).ifPresent(this::say);
+    sayNewerAtOrigins(directory.path, manifest);
     if (manifest.bytes() >= WORTH_COPIERS_BYTES) {
       startCopiers(agents, hosts).await();
     }
@@ -168,6 +170,23 @@ final class PersistedDirectories implements AutoCloseable {
       throw new IOException("see the lines above" + remedy(chosen, progress));
     }
     directory.schedule.onLoaded(chosen);
+  }
+
+  /** An index that the generation has may not cover these files. */
+  private void sayNewerAtOrigins(Path directory, Manifest manifest) throws IOException {
+    long newer =
+        Files.isDirectory(directory)
+            ? Caches.countNewer(NativeText.of(directory), manifest.header().time())
+            : 0;
+    if (newer > 0) {
+      say(
+          "%s of the origin in %s %s newer than generation %d: remove what the job has built from older ones, such as an index"
+              .formatted(
+                  Counts.files(newer),
+                  directory,
+                  newer == 1 ? "is" : "are",
+                  manifest.generation()));
+    }
   }
 
   /** Neither command deletes anything, and pruning keeps the generation that they displace. */

@@ -12,7 +12,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.NewNamesPage;
 import io.regionfs.model.NodeId;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -92,8 +91,8 @@ public final class ExtendedAttributes {
 
   public byte[] get(InodeId inode, byte[] name) {
     String text = text(name);
-    if (text.startsWith(NewNamesPage.ATTRIBUTE)) {
-      return new NewNamesAttribute(metadata).get(inode, text);
+    if (WritableCacheAttributes.isOne(text)) {
+      return new WritableCacheAttributes(metadata).get(inode, text);
     }
     return switch (plain(text)) {
       case FABRIC -> fabric(inode).getBytes(StandardCharsets.UTF_8);
@@ -219,7 +218,7 @@ public final class ExtendedAttributes {
 
   private static void requireChangeable(byte[] name) {
     String text = text(name);
-    if (plain(text).startsWith(OWN)) {
+    if (isOwn(name)) {
       throw new FsException(Errno.EPERM, text + " cannot be changed");
     }
     requireStored(text);
@@ -229,6 +228,11 @@ public final class ExtendedAttributes {
     if (STORED.stream().noneMatch(name::startsWith)) {
       throw new FsException(Errno.EOPNOTSUPP, "attribute " + name);
     }
+  }
+
+  /** Whether RegionFS gives the attribute its meaning, as it does for a seal or a placement. */
+  public static boolean isOwn(byte[] name) {
+    return plain(text(name)).startsWith(OWN);
   }
 
   private static String plain(String name) {

@@ -27,8 +27,10 @@ import io.regionfs.model.Layout;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.model.RequestProgress;
 import io.regionfs.proto.BlockedPaths;
 import io.regionfs.proto.ChangeCache;
+import io.regionfs.proto.CopyUp;
 import io.regionfs.proto.DeadInodesQuery;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.DirectoryEntry;
@@ -38,9 +40,12 @@ import io.regionfs.proto.EvictingDirectory;
 import io.regionfs.proto.FileCountsQuery;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FilesAtQuery;
+import io.regionfs.proto.HiddenNamesQuery;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.ListQuery;
 import io.regionfs.proto.ListedCache;
+import io.regionfs.proto.NewerFiles;
+import io.regionfs.proto.NewerFilesQuery;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
@@ -52,7 +57,9 @@ import io.regionfs.proto.ServiceReport;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcTransport;
 import io.regionfs.threads.Environment;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -61,6 +68,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -214,6 +222,35 @@ public final class MetadataClient implements Metadata {
             .setOnlyNew(true)
             .build();
     return Messages.page(ask(Query.newBuilder().setList(list)).getPage());
+  }
+
+  @Override
+  public List<String> hiddenNames(InodeId directory, int known) {
+    var query = HiddenNamesQuery.newBuilder().setDirectory(directory.value()).setKnown(known);
+    return ask(Query.newBuilder().setHiddenNames(query)).getNames().getNamesList().stream()
+        .map(name -> name.toString(StandardCharsets.ISO_8859_1))
+        .toList();
+  }
+
+  @Override
+  public long countNewerAtOrigins(InodeId directory, Instant since) {
+    var rest =
+        NewerFilesQuery.newBuilder().setDirectory(directory.value()).setSince(Messages.time(since));
+    long files = 0;
+    do {
+      NewerFiles counted = ask(Query.newBuilder().setNewerFiles(rest)).getNewerFiles();
+      files += counted.getFiles();
+      rest.setAfter(counted.getGoesOnAfter());
+    } while (rest.getAfter() != 0);
+    return files;
+  }
+
+  /** The kernel has not asked for the change. So this node is recalled like any other. */
+  @Override
+  public void copyUp(InodeId original, @Nullable InodeId copy) {
+    var command =
+        CopyUp.newBuilder().setOriginal(original.value()).setCopy(copy == null ? 0 : copy.value());
+    commands.send(Operation.newBuilder().setCopyUp(command));
   }
 
   @Override
@@ -555,6 +592,11 @@ public final class MetadataClient implements Metadata {
   @Override
   public void onBehalfOf(Requester requester, Runnable request) {
     commands.requesters().run(requester, request);
+  }
+
+  @Override
+  public <T> T onOwnBehalf(Supplier<T> own) {
+    return commands.requesters().without(() -> RequestProgress.without(own));
   }
 
   @Override

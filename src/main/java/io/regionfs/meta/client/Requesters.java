@@ -9,6 +9,7 @@ import io.regionfs.proto.Request;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +37,17 @@ final class Requesters {
       request.run();
     } finally {
       current.set(null);
+    }
+  }
+
+  /** Names nobody in the commands that the thread sends meanwhile. */
+  <T> T without(Supplier<T> calls) {
+    Requester requester = current.get();
+    current.set(null);
+    try {
+      return calls.get();
+    } finally {
+      current.set(requester);
     }
   }
 

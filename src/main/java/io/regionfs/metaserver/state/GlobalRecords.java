@@ -4,6 +4,7 @@ import io.regionfs.metaserver.state.records.Quota;
 import io.regionfs.metaserver.state.records.Quotas;
 import io.regionfs.proto.AddReplica;
 import io.regionfs.proto.Export;
+import io.regionfs.proto.HiddenNameList;
 import io.regionfs.proto.HostAllowanceList;
 import io.regionfs.proto.LockRight;
 import io.regionfs.proto.SnapshotAllowance;
@@ -58,6 +59,9 @@ final class GlobalRecords {
         .lockMarks()
         .all()
         .forEach(mark -> records.add(SnapshotRecord.newBuilder().setLockMark(mark).build()));
+    for (HiddenNameList names : namespace.inodes().hiddenNames().records()) {
+      records.add(SnapshotRecord.newBuilder().setHiddenNames(names).build());
+    }
     Quotas quotas = namespace.inodes().quotas();
     for (Quota quota : quotas.all()) {
       records.add(SnapshotRecord.newBuilder().setQuota(quota.record()).build());
@@ -96,6 +100,7 @@ final class GlobalRecords {
       case DELEGATIONS -> namespace.inodes().delegations().restore(record.getDelegations());
       case LOCK_MARK -> namespace.inodes().lockMarks().add(record.getLockMark());
       case LOCK_RIGHT -> namespace.inodes().lockRights().add(record.getLockRight());
+      case HIDDEN_NAMES -> namespace.inodes().hiddenNames().restore(record.getHiddenNames());
       case QUOTA -> namespace.inodes().quotas().add(new Quota(record.getQuota()));
       case ALLOWANCE -> namespace.inodes().quotas().allowances().restore(record.getAllowance());
       case HOST_ALLOWANCES ->

@@ -7,6 +7,7 @@ import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.commands.AllowanceCommands;
 import io.regionfs.metaserver.state.commands.CacheCommands;
+import io.regionfs.metaserver.state.commands.CacheWrites;
 import io.regionfs.metaserver.state.commands.DelegatedCommands;
 import io.regionfs.metaserver.state.commands.EvictCommand;
 import io.regionfs.metaserver.state.commands.ExportCommands;
@@ -97,6 +98,7 @@ public final class Namespace {
       new NameCommands(inodes, nodes, sessions, inodeCommands, layouts, quotas);
   private final Renames renames = new Renames(inodes, quotas);
   private final CacheCommands caches = new CacheCommands(inodes, nodes, this::legacy);
+  private final CacheWrites cacheWrites = new CacheWrites(inodes, quotas);
   private final Queries queries = new Queries(inodes, exports, allowances);
   private final DelegatedCommands delegated =
       new DelegatedCommands(inodes, this::applyDelegated, this::legacy);
@@ -214,8 +216,16 @@ public final class Namespace {
    * @param newInode gives the number for an inode that the command makes
    */
   private Reply run(Command command, LongSupplier newInode, Stamp now) {
+    CacheWrites.Hiding hiding = cacheWrites.check(command.getOperation(), now);
+    Reply reply = carryOut(command, newInode, now);
+    if (hiding != null && reply.getErrno() == 0) {
+      inodes.hide(hiding.directory(), hiding.names());
+    }
+    return reply;
+  }
+
+  private Reply carryOut(Command command, LongSupplier newInode, Stamp now) {
     Operation operation = command.getOperation();
-    caches.checkWritable(operation);
     quotas.measured(operation.getMeasuredList());
     return switch (operation.getOperationCase()) {
       case CREATE -> names.create(operation.getCreate(), newInode, now);
@@ -266,6 +276,7 @@ public final class Namespace {
       case REPAIR_QUOTAS -> QuotaCheck.run(inodes, true);
       case REQUEST_ALLOWANCE -> allowances.request(operation.getRequestAllowance());
       case CHANGE_CACHE -> caches.change(operation.getChangeCache(), newInode, now);
+      case COPY_UP -> cacheWrites.copyUp(operation.getCopyUp(), now);
       case SALVAGE ->
           new SalvageCommand(inodes, names, this::applyAsStamped).run(operation.getSalvage(), now);
       case EVICT -> EvictCommand.run(inodes, operation.getEvict(), now);
@@ -423,6 +434,8 @@ public final class Namespace {
             MarkedFiles.addTo(
                 mutations.census().count(query.getFileCounts(), inodes, nodes), inodes);
         case CACHES_AFTER -> caches.list(query.getCachesAfter());
+        case HIDDEN_NAMES -> CacheQueries.hiddenNames(inodes, query.getHiddenNames());
+        case NEWER_FILES -> CacheQueries.newerFiles(inodes, query.getNewerFiles());
         case BLOCKED_PATHS -> BlockedTrees.list(inodes, nodes);
         case PATHS_OF -> InodePaths.of(query.getPathsOf(), inodes);
         case FILES_AT -> FileCensus.list(query.getFilesAt(), inodes);
@@ -544,6 +557,7 @@ public final class Namespace {
     inodes.quotas().addTo(print);
     inodes.lockRights().addTo(print);
     inodes.lockMarks().addTo(print);
+    inodes.hiddenNames().addTo(print);
     return print.value();
   }
 
@@ -647,6 +661,7 @@ public final class Namespace {
   public void checkInvariants() {
     inodes.lockMarks().checkInvariants(inodes, nodes);
     inodes.delegations().checkInvariants(inodes);
+    inodes.hiddenNames().checkInvariants(inodes);
     inodes.quotas().allowances().checkInvariants(inodes);
     inodes.quotas().hosts().checkInvariants(inodes.delegations());
   }

@@ -5,6 +5,8 @@ import static io.regionfs.metaserver.state.Tree.errno;
 import static io.regionfs.metaserver.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
+import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.records.QuotaCheck;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
@@ -20,10 +22,12 @@ import io.regionfs.proto.LookupQuery;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.SetAttributes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class CacheCommandsTest {
@@ -125,6 +129,48 @@ class CacheCommandsTest {
       assertThat(newNames(names, top)).containsExactly("used", "new");
       assertThat(newNames(names, used)).containsExactly("deep");
     }
+  }
+
+  @Test
+  void aRemovedNameStaysHiddenFromALateImportAndInASnapshot() throws Exception {
+    tree.revision = Revision.CHANGES_CACHES;
+    begin();
+    makeWritable();
+    CacheEntry.Builder directory =
+        CacheEntry.newBuilder().setType(FileType.FILE_TYPE_DIRECTORY).setMode(0755);
+    change(ChangeCache.newBuilder().addEntries(directory.setName(Tree.bytes("d"))));
+    tree.set(SetAttributes.newBuilder().setInode(find(tree.namespace, "d").getInode()).setMode(0));
+    List<ByteString> names = IntStream.range(0, 1500).mapToObj(i -> Tree.bytes("f" + i)).toList();
+    for (ByteString name : names) {
+      put(name.toStringUtf8(), 0);
+      assertThat(tree.unlink(top, name.toStringUtf8()).getErrno()).isZero();
+    }
+
+    put("f0", 0);
+
+    assertThat(errno(tree.lookup(top, "f0"))).isEqualTo(Errno.ENOENT);
+    Namespace restored = restored();
+    assertThat(restored.inodes().hiddenNames().of(top)).isEqualTo(names);
+    assertThat(newNames(restored, top)).containsExactly("d");
+  }
+
+  @Test
+  void theCommandsOfOlderLogsChangeNothingOfTheOrigin() {
+    tree.revision = Revision.VERSIONS_DATA;
+    begin();
+    makeWritable();
+    put("a", 0);
+    tree.file(top, "new");
+
+    assertThat(
+            List.of(
+                tree.unlink(top, "a"),
+                tree.rename(top, "new", top, "a"),
+                tree.rename(top, "a", top, "b"),
+                tree.link(find(tree.namespace, "new").getInode(), top, "a"),
+                tree.set(SetAttributes.newBuilder().setInode(top).setMode(0700))))
+        .extracting(Tree::errno)
+        .containsOnly(Errno.EROFS);
   }
 
   private Namespace restored() throws Exception {

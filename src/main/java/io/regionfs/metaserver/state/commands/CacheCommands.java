@@ -1,13 +1,14 @@
 package io.regionfs.metaserver.state.commands;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.meta.Description;
+import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.commands.OldEntries.Ability;
 import io.regionfs.metaserver.state.records.CachedInodes;
 import io.regionfs.metaserver.state.records.Directory;
 import io.regionfs.metaserver.state.records.Entry;
+import io.regionfs.metaserver.state.records.HiddenNames;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.Nodes;
@@ -24,19 +25,19 @@ import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.FileType;
-import io.regionfs.proto.Operation;
 import io.regionfs.proto.OriginRecord;
 import io.regionfs.proto.Reply;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps the trees of caches. Their inodes are ordinary ones with the hidden attribute {@link
- * Metadata#ORIGIN}. Only {@link ChangeCache} changes them. A file has no home, and never changes:
- * another version at the origin becomes another inode. {@link ChangeCache} never replaces or
- * removes what programs have made in a writable cache.
+ * Metadata#ORIGIN}. {@link ChangeCache} lets them follow the origin. A file has no home, and never
+ * changes: another version at the origin becomes another inode. {@link ChangeCache} never undoes
+ * what programs have done in a writable cache ({@link CacheWrites}).
  */
 public final class CacheCommands {
   private static final ByteString ORIGIN = CachedInodes.ORIGIN;
@@ -58,14 +59,6 @@ public final class CacheCommands {
     this.inodes = inodes;
     this.nodes = nodes;
     this.old = old;
-  }
-
-  /** EROFS if the command would change a cache. Its top directory can be renamed. */
-  public void checkWritable(Operation operation) {
-    if (!inodes.caches().isEmpty() && CachedInodes.forbid(inodes, Description.of(operation))) {
-      throw new RefusedException(
-          Errno.EROFS, "this is a cache: change its origin, then run 'regionfs cache refresh'");
-    }
   }
 
   public Reply change(ChangeCache change, LongSupplier newInode, Stamp now) {
@@ -106,10 +99,14 @@ public final class CacheCommands {
   }
 
   private void setRecord(Directory top, CacheRecord record, Stamp now) {
-    Xattrs place = xattrs(CachedInodes.placeOf(top));
-    inodes.setXattrs(
-        top, place.with(CachedInodes.CACHE, record.toByteString(), 0, Xattrs.MAX_TOTAL_BYTES));
+    put(top, CachedInodes.CACHE, record.toByteString());
     top.changed(now); // so hosts look for replicas of files that are gone
+  }
+
+  /** The attributes of programs stay, and cannot keep a directory from following its origin. */
+  private void put(Directory directory, ByteString name, ByteString value) {
+    Xattrs before = Objects.requireNonNull(directory.xattrs);
+    inodes.setXattrs(directory, before.with(name, value, 0, Integer.MAX_VALUE));
   }
 
   private void addOptions(Directory top, CacheOptions more, Stamp now) {
@@ -152,7 +149,9 @@ public final class CacheCommands {
   /** Makes an ordinary directory, in which the files of programs stay. */
   private void end(Directory directory, int gainedBits, Stamp now) {
     checkNoImported(directory);
-    inodes.setXattrs(directory, Xattrs.NONE);
+    Xattrs kept = Objects.requireNonNull(directory.xattrs).without(ORIGIN);
+    inodes.setXattrs(
+        directory, kept.get(CachedInodes.CACHE) == null ? kept : kept.without(CachedInodes.CACHE));
     directory.setMode(directory.mode() | gainedBits);
     directory.changed(now);
   }
@@ -169,7 +168,8 @@ public final class CacheCommands {
     Inodes.checkName(wanted.getName());
     Entry entry = parent.find(wanted.getName());
     Inode present = entry == null ? null : inodes.of(entry);
-    if (present != null && !CachedInodes.isImported(present)) {
+    if ((present != null && !CachedInodes.isImported(present))
+        || inodes.hiddenNames().has(parent.id, wanted.getName())) {
       return null;
     }
     if ((present == null ? 0 : present.id) != wanted.getReplaces()) {
@@ -267,23 +267,34 @@ public final class CacheCommands {
     return place.build();
   }
 
+  /** What a program has set stays: the rights for good, the time until the origin's changes. */
   private void follow(Directory directory, CacheEntry wanted, Stamp now) {
     inodes.touch(directory);
-    if (wanted.getUid() != directory.uid) {
-      inodes.quotas().ownerChanges(directory, wanted.getUid());
-    }
-    directory.uid = wanted.getUid();
-    directory.gid = wanted.getGid();
-    directory.setMode(modeOf(wanted, now));
-    directory.followOrigin(wanted);
     OriginRecord place = CachedInodes.placeOf(directory);
+    boolean hasOwnRights = inodes.hiddenNames().has(directory.id, HiddenNames.OWN_RIGHTS);
+    if (!hasOwnRights || place.getClosed() || wanted.getClosed()) {
+      if (wanted.getUid() != directory.uid) {
+        inodes.quotas().ownerChanges(directory, wanted.getUid());
+      }
+      directory.uid = wanted.getUid();
+      directory.gid = wanted.getGid();
+      directory.setMode(modeOf(wanted, now));
+    }
+    if (now.revision() < Revision.CHANGES_CACHES
+        || !CachedInodes.isInWritableCache(inodes, directory)
+        || directory.btime() != Messages.nanos(wanted.getCtime())) {
+      directory.followOrigin(wanted);
+    }
     if (place.getClosed() != wanted.getClosed() && CachedInodes.isImported(directory)) {
-      inodes.setXattrs(directory, xattrs(place.toBuilder().setClosed(wanted.getClosed()).build()));
+      put(
+          directory,
+          ORIGIN,
+          place.toBuilder().setClosed(wanted.getClosed()).build().toByteString());
     }
     directory.changed(now);
   }
 
-  private static Xattrs xattrs(OriginRecord place) {
+  static Xattrs xattrs(OriginRecord place) {
     return Xattrs.NONE.with(ORIGIN, place.toByteString(), 0, Xattrs.MAX_TOTAL_BYTES);
   }
 

@@ -3,9 +3,6 @@ package io.regionfs.metaserver.state.records;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
-import io.regionfs.meta.Description;
-import io.regionfs.meta.Description.ChangedName;
-import io.regionfs.meta.Description.Trait;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.CacheRecord;
@@ -13,8 +10,8 @@ import io.regionfs.proto.OriginRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the hidden attributes of a cache's inodes say, and what they forbid. The directories of a
- * writable cache also have ordinary inodes, which lack these attributes. Changes nothing.
+ * What the hidden attributes of a cache's inodes say. The directories of a writable cache also have
+ * ordinary inodes, which lack these attributes. Changes nothing.
  */
 public final class CachedInodes {
   public static final ByteString CACHE = ByteString.copyFromUtf8(Metadata.CACHE);
@@ -49,30 +46,8 @@ public final class CachedInodes {
     }
   }
 
-  /** To create an existing name is EEXIST, as on a read-only mount. */
-  public static boolean forbid(Inodes inodes, Description command) {
-    if (!command.is(Trait.WRITES)
-        || (command.makesInode() && inodes.entry(command.names().get(0)) != null)) {
-      return false;
-    }
-    for (long id : command.inodes()) {
-      Inode inode = inodes.find(id);
-      if (inode != null
-          && isCached(inode)
-          && (id == command.subject() || !isInWritableCache(inodes, inode))) {
-        return true;
-      }
-    }
-    for (ChangedName name : command.names()) {
-      Entry entry = inodes.entry(name);
-      if (entry != null && isImported(inodes.find(entry.inode))) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  private static boolean isInWritableCache(Inodes inodes, Inode inode) {
+  /** For an inode that {@link #isCached}. */
+  public static boolean isInWritableCache(Inodes inodes, Inode inode) {
     long top = placeOf(inode).getCache();
     return inodes.caches().contains(top) && recordOf(inodes, top).getOptions().getWritable();
   }

@@ -234,6 +234,11 @@ public class Inode {
     return mtime;
   }
 
+  /** The birth time; in a cache, the change time at the origin. */
+  public final long btime() {
+    return btime;
+  }
+
   /** When the file was made or last written. Too early if a program has set its time back. */
   public final long writtenAt() {
     return Math.max(btime, Math.min(mtime, ctime));

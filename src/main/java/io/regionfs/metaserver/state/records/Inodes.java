@@ -3,6 +3,7 @@ package io.regionfs.metaserver.state.records;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Metadata;
+import io.regionfs.metaserver.state.records.Xattrs.Interner;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
@@ -47,7 +48,8 @@ public final class Inodes {
   private final NavigableSet<Long> evicting = new TreeSet<>();
   private final TreeSet<Long> caches = new TreeSet<>();
   private final NavigableSet<Long> withLostStores = new TreeSet<>();
-  private final NewInCaches newInCaches = new NewInCaches();
+  private final HiddenNames hiddenNames = new HiddenNames();
+  private final NewInCaches newInCaches = new NewInCaches(hiddenNames);
 
   private final Quotas quotas = new Quotas();
   private final Delegations delegations = new Delegations(quotas.hosts());
@@ -90,6 +92,16 @@ public final class Inodes {
 
   public NewInCaches newInCaches() {
     return newInCaches;
+  }
+
+  public HiddenNames hiddenNames() {
+    return hiddenNames;
+  }
+
+  /** Notes that a program has changed a cache's directory, and adds to its {@link HiddenNames}. */
+  public void hide(Directory directory, List<ByteString> names) {
+    hiddenNames.add(directory.id, names);
+    newInCaches.onChanged(directory);
   }
 
   public Delegations delegations() {
@@ -354,6 +366,7 @@ public final class Inodes {
 
   public void setXattrs(Inode inode, Xattrs xattrs) {
     touch(inode);
+    boolean wasCached = CachedInodes.isCached(inode);
     if (xattrs.get(CachedInodes.CACHE) != null) {
       caches.add(inode.id);
     } else if (!caches.isEmpty()) {
@@ -370,7 +383,9 @@ public final class Inodes {
       boolean small = xattrs.totalBytes() <= MAX_SHARED_BYTES;
       inode.xattrs = small ? sharedXattrs.of(xattrs) : xattrs;
     }
-    newInCaches.onXattrsSet(inode);
+    if (wasCached && !CachedInodes.isCached(inode)) {
+      newInCaches.onLeft(inode);
+    }
     if (EvictionRule.isTop(inode)) {
       evicting.add(inode.id);
     } else if (inode.isDirectory()) {
@@ -452,6 +467,7 @@ public final class Inodes {
     lockRights.remove(inode.id);
     evicting.remove(inode.id);
     caches.remove(inode.id);
+    hiddenNames.remove(inode.id);
     withLostStores.remove(inode.id);
     delegations.remove(inode.id);
     quotas.removed(inode);

@@ -10,12 +10,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The entries of caches' directories that programs have made, and those of the origin's directories
- * that lead to such entries. A copy of the new files follows these, so its cost does not depend on
- * the size of the origin. Derived from the directories, and in no snapshot.
+ * that lead to such entries or have {@link HiddenNames}. A copy of the new files follows these, so
+ * its cost does not depend on the size of the origin. Derived from the directories, and in no
+ * snapshot.
  */
 public final class NewInCaches {
   /** By the directory's inode number, and then by cookie. No inner map is empty. */
   private final Map<Long, NavigableMap<Long, Entry>> entries = new HashMap<>();
+
+  private final HiddenNames hidden;
+
+  NewInCaches(HiddenNames hidden) {
+    this.hidden = hidden;
+  }
 
   /** In the order of their cookies. */
   public Collection<Entry> after(Directory directory, long cookie) {
@@ -26,7 +33,9 @@ public final class NewInCaches {
   /** A snapshot may bring the directories in any order. */
   void onNamed(Directory directory, Entry entry, @Nullable Inode inode) {
     if (!CachedInodes.isCached(directory)
-        || (CachedInodes.isImported(inode) && !entries.containsKey(entry.inode))) {
+        || (CachedInodes.isImported(inode)
+            && !entries.containsKey(entry.inode)
+            && !hidden.has(entry.inode))) {
       return;
     }
     Directory at = directory;
@@ -34,6 +43,13 @@ public final class NewInCaches {
     while (at != null && name != null && add(at, name) && CachedInodes.isImported(at)) {
       name = at.name;
       at = at.namedIn;
+    }
+  }
+
+  /** A program has changed an inode that has kept its only name. */
+  void onChanged(Inode inode) {
+    if (inode.namedIn != null && inode.name != null) {
+      onNamed(inode.namedIn, inode.name, inode);
     }
   }
 
@@ -47,7 +63,11 @@ public final class NewInCaches {
   void onStruck(Directory directory, Entry entry) {
     Directory at = directory;
     Entry name = entry;
-    while (at != null && name != null && remove(at, name) && CachedInodes.isImported(at)) {
+    while (at != null
+        && name != null
+        && remove(at, name)
+        && CachedInodes.isImported(at)
+        && !hidden.has(at.id)) {
       name = at.name;
       at = at.namedIn;
     }
@@ -63,10 +83,10 @@ public final class NewInCaches {
     return true;
   }
 
-  /** The inode may have been a directory of a cache that is being removed. */
-  void onXattrsSet(Inode inode) {
-    if (!entries.isEmpty() && !CachedInodes.isCached(inode)) {
-      entries.remove(inode.id);
-    }
+  /** The inode belongs to no cache any more. */
+  void onLeft(Inode inode) {
+    entries.remove(inode.id);
+    hidden.remove(inode.id);
+    onChanged(inode);
   }
 }

@@ -1,0 +1,74 @@
+package io.regionfs.fs.xattrs;
+
+import io.regionfs.meta.Messages;
+import io.regionfs.meta.Metadata;
+import io.regionfs.model.Errno;
+import io.regionfs.model.FsException;
+import io.regionfs.model.InodeId;
+import io.regionfs.model.NewNamesPage;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Tells how a writable cache and its origin have moved apart. A number completes the name of each
+ * attribute. They exist only in the namespace {@code user}, for which the kernel demands the
+ * permission to list the directory.
+ */
+record WritableCacheAttributes(Metadata metadata) {
+  /** How many of the origins' files below a directory have changed since a time in milliseconds. */
+  private static final String NEWER = "user.regionfs.newer.";
+
+  private static final byte[] CACHE = Metadata.CACHE.getBytes(StandardCharsets.UTF_8);
+  private static final byte[] ORIGIN = Metadata.ORIGIN.getBytes(StandardCharsets.UTF_8);
+
+  static boolean isOne(String name) {
+    return Stream.of(NewNamesPage.ATTRIBUTE, NewNamesPage.HIDDEN_ATTRIBUTE, NEWER)
+        .anyMatch(name::startsWith);
+  }
+
+  /** Names give ENODATA unless the inode belongs to a writable cache. */
+  byte[] get(InodeId directory, String name) {
+    String digits = name.substring(name.lastIndexOf('.') + 1);
+    if (!digits.matches("\\d{1,18}")) {
+      throw absent();
+    }
+    long number = Long.parseLong(digits);
+    if (name.startsWith(NEWER)) {
+      long files = metadata.countNewerAtOrigins(directory, Instant.ofEpochMilli(number));
+      return Long.toString(files).getBytes(StandardCharsets.UTF_8);
+    }
+    InodeId top = Messages.cacheOf(metadata.xattr(directory, ORIGIN));
+    if (!Messages.isWritable(metadata.xattr(top, CACHE))) {
+      throw absent();
+    }
+    return name.startsWith(NewNamesPage.ATTRIBUTE)
+        ? newNames(directory, number).encoded()
+        : hiddenNames(directory, (int) Math.min(number, Integer.MAX_VALUE)).encoded();
+  }
+
+  private static FsException absent() {
+    return new FsException(Errno.ENODATA, "no such attribute");
+  }
+
+  private NewNamesPage newNames(InodeId directory, long afterCookie) {
+    Metadata.DirectoryPage page = metadata.listNew(directory, afterCookie);
+    List<NewNamesPage.Entry> entries =
+        page.entries().stream()
+            .map(
+                entry ->
+                    new NewNamesPage.Entry(
+                        new String(entry.name().bytes(), StandardCharsets.ISO_8859_1),
+                        entry.type().modeBits()))
+            .toList();
+    return new NewNamesPage(entries, page.goesOnAfter());
+  }
+
+  private NewNamesPage hiddenNames(InodeId directory, int known) {
+    List<String> names = metadata.hiddenNames(directory, known);
+    return new NewNamesPage(
+        names.stream().map(name -> new NewNamesPage.Entry(name, 0)).toList(),
+        names.isEmpty() ? 0 : known + names.size());
+  }
+}

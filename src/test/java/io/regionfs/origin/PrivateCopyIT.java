@@ -1,0 +1,149 @@
+package io.regionfs.origin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.testing.Seeds;
+import io.regionfs.testing.cluster.ClusterFixture;
+import io.regionfs.testing.cluster.Shell;
+import io.regionfs.testing.cluster.SshHosts;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * A program finds in a writable cache what it would find in a {@code cp -a} of the origin, and the
+ * origin never changes. {@code -Dregionfs.steps=N} makes more calls.
+ */
+@SuppressWarnings("try") // closing a cluster waits
+class PrivateCopyIT {
+  private final String start =
+      """
+      set -e; umask 022
+      export rule='/usr/bin/python3 %s' seed=%d STEPS=%d
+      """
+          .formatted(
+              Shell.TOP.resolve("src/test/resources/private_copy.py"),
+              Seeds.choose(),
+              Integer.getInteger("regionfs.steps", 150));
+
+  @Test
+  void twoHostsFindWhatACopyHasAlsoAfterARefreshAndARestart() throws Exception {
+    try (ClusterFixture cluster = ClusterFixture.asUser(2, "after-6.8")) {
+      cluster.shell.run("install", "-d", "-o", "nobody", cluster.directory + "/work").succeeded();
+      asUser(
+          cluster,
+          """
+          $rule origin $seed origin; cp -a origin plain; cp -a origin before
+          $R cache add --writable origin $one
+          $rule change 1$seed plain $one $two
+          $R cache refresh $one | grep '0 added, 0 replaced, 0 removed'
+          $rule same plain $one $two
+          """);
+      cluster.cluster("kill", "meta").succeeded();
+      cluster.cluster("start", "meta").succeeded();
+      asUser(
+          cluster,
+          """
+          $R cache refresh $one; $rule change 2$seed plain $one $two
+          $rule same plain $one $two; $rule same before origin
+          """);
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void programsThatRaceForTheFirstWriteShareOneCopyAndItsLocks() throws Exception {
+    try (ClusterFixture cluster = new ClusterFixture(2)) {
+      String script =
+          """
+          mkdir origin; for n in $(seq 20); do echo first >origin/log$n; echo 0 >origin/count$n; done
+          touch origin/lock; truncate -s 65M origin/huge origin/moved origin/removed
+          $R cache add --writable origin $one >/dev/null
+          work() {
+            for n in $(seq 20); do
+              echo more >>$1/log$n
+              flock $1/count$n sh -c 'n=$(cat $0); echo $((n + 1)) >$0' $1/count$n
+            done
+          }
+          for top in $one $two $one $two; do work $top & started="$started $!"; done
+          for job in $started; do wait $job; done
+          cat $one/log* | sort | uniq -c; cat $two/count* | uniq -c
+          flock $one/lock sh -c 'exec 9>$0; flock -n 9 || echo excluded' $two/lock
+          (exec 3<>$one/huge) 2>&1 | grep -o 'Read-only file system'
+          echo small >$one/huge; mv $one/moved $one/there; rm $one/removed
+          cd $two; stat -c '%n %s' huge there; [ ! -e moved ]; [ ! -e removed ]
+          """;
+      assertThat(onHost(cluster, cluster.directory.toString(), script).lines().map(String::strip))
+          .containsExactly(
+              "20 first",
+              "80 more",
+              "20 4",
+              "excluded",
+              "Read-only file system",
+              "huge 6",
+              "there 68157440");
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void theNextJobFindsTheChangesOnTopOfTheOrigin() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      Shell.Result first =
+          inJobs(
+              hosts,
+              """
+              $rule origin $seed origin; cp -a origin plain
+              job --hosts gpu01,gpu02 --persist data=target 'ssh gpu02 $rule change 1$seed $PWD/plain /tmp/m/data'
+              """);
+      assertThat(first.err()).contains("has no generations yet");
+      Shell.Result second =
+          inJobs(
+              hosts,
+              """
+              job --hosts gpu01 --persist data=target '$rule same plain /tmp/m/data
+                $rule change 2$seed plain /tmp/m/data; regionfs save /tmp/m saved.tar'
+              """);
+      assertThat(second.err()).contains("loading generation").doesNotContain("newer than");
+      Shell.Result unused =
+          inJobs(
+              hosts,
+              "job --hosts gpu01 'regionfs load saved.tar /tmp/m; $rule same plain /tmp/m/data'");
+      Shell.Result later =
+          inJobs(
+              hosts,
+              """
+              echo 1 >plain/later; touch -d 2001-01-01 plain/with-old-time; cp -a plain/later plain/with-old-time origin
+              job --hosts gpu01 --persist data=target '$rule same plain /tmp/m/data; rm plain/later /tmp/m/data/later'
+              job --hosts gpu01 --persist data=target '$rule same plain /tmp/m/data'
+              """);
+      assertThat(later.err())
+          .contains("2 files of the origin in /tmp/m/data are newer than generation");
+    }
+  }
+
+  /** {@code job OPTION... SCRIPT} runs the script in a cluster with a writable cache. */
+  private Shell.Result inJobs(SshHosts hosts, String script) throws Exception {
+    String job =
+        """
+        job() {
+          regionfs run /tmp/m --memory 128M --cache data=origin --cache-writable "${@:1:$#-1}" -- sh -ec "${@: -1}"
+        }
+        """;
+    return hosts.on("gpu01", start + job + script).succeeded();
+  }
+
+  private void asUser(ClusterFixture cluster, String script) throws Exception {
+    String unused = onHost(cluster, cluster.directory + "/work", script);
+  }
+
+  /** $R is the program. $one and $two are the cache in the mounts of both hosts. */
+  private String onHost(ClusterFixture cluster, String directory, String script) throws Exception {
+    String names =
+        "R=%s one=%s/cache two=%s/cache\n"
+            .formatted(Shell.REGIONFS, cluster.mnt(1), cluster.mnt(2));
+    return cluster
+        .exec(1, "env", "-C", directory, "bash", "-c", start + names + script)
+        .succeeded()
+        .out();
+  }
+}
