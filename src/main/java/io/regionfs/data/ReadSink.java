@@ -16,18 +16,31 @@ public interface ReadSink {
 
   /** Reads to the start of the buffer, and returns the number of bytes. */
   static int readInto(Region source, long offset, int length, TransferBuffer buffer) {
-    int[] read = {0};
-    source.read(
-        offset,
-        length,
-        buffer,
-        (address, count) -> {
-          if (address != buffer.address()) {
-            Memory.copy(address, buffer.address(), count);
-          }
-          read[0] = count;
-        });
-    return read[0];
+    Collector copy = new Collector(buffer);
+    source.read(offset, length, buffer, copy);
+    return copy.count();
+  }
+
+  /** Leaves the bytes at the start of a buffer, however many they are. For one thread. */
+  final class Collector implements ReadSink {
+    private final TransferBuffer buffer;
+    private int count;
+
+    public Collector(TransferBuffer buffer) {
+      this.buffer = buffer;
+    }
+
+    @Override
+    public void accept(long address, int length) {
+      if (address != buffer.address()) {
+        Memory.copy(address, buffer.address(), length);
+      }
+      count = length;
+    }
+
+    public int count() {
+      return count;
+    }
   }
 
   /** Leaves the bytes at the start of the buffer. EIO if they are fewer than expected. */

@@ -211,6 +211,11 @@ public interface Region extends AutoCloseable {
     return Slot.UNKNOWN;
   }
 
+  /** Whether other hosts have bytes of the whole file that this is, so that reads wait for them. */
+  default boolean needsTransfers() {
+    return false;
+  }
+
   /** Whether this is one region of another host, from which a home can {@link #copyFrom copy}. */
   default boolean isAtAnotherHost() {
     return false;

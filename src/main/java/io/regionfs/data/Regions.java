@@ -275,6 +275,11 @@ public interface Regions extends AutoCloseable {
   @MustBeClosed
   TransferBuffer newBuffer(int bytes);
 
+  /** How many bytes of such buffers can stay registered. Further ones are slower. */
+  default long lockableBufferBytes() {
+    return Long.MAX_VALUE;
+  }
+
   @Override
   void close();
 }

@@ -216,6 +216,11 @@ public interface FileSystem {
   /** A buffer for reads and writes; the caller closes it. */
   TransferBuffer newBuffer(int bytes);
 
+  /** How many bytes of such buffers can stay registered. Further ones are slower. */
+  default long lockableBufferBytes() {
+    return Long.MAX_VALUE;
+  }
+
   default KeptPages keptPages() {
     return KeptPages.NONE;
   }

@@ -3,6 +3,7 @@ package io.regionfs.fs;
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.pages.FetchedBytes;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
@@ -70,6 +71,12 @@ public interface OpenFile extends AutoCloseable {
    */
   default void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
     read(offset, length, staging, sink);
+  }
+
+  /** The same, with bytes that may have been fetched ahead. A sealed file has its cached copy. */
+  default void readPages(
+      long offset, int length, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
+    readPages(offset, length, staging, sink);
   }
 
   /**

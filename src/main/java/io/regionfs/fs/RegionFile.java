@@ -1,6 +1,7 @@
 package io.regionfs.fs;
 
 import io.regionfs.data.BackingFile;
+import io.regionfs.data.Changes.Range;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
@@ -9,6 +10,7 @@ import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.inodes.ExportedFiles;
 import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.fs.inodes.SmallFiles;
+import io.regionfs.fs.pages.FetchedBytes;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
@@ -109,6 +111,11 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    readPages(offset, length, staging, FetchedBytes.NONE, sink);
+  }
+
+  @Override
+  public void readPages(long offset, int length, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
     checkRead(offset, length);
     if (mayBeSmall()
         && hold.inode()
@@ -123,7 +130,7 @@ final class RegionFile implements OpenFile {
       return;
     }
     try {
-      hold.inode().pages().read(region, offset, length, staging, sink);
+      hold.inode().pages().read(region, new Range(offset, offset + length), staging, ahead, sink);
     } catch (FsException e) {
       throw explained(e);
     }

@@ -786,6 +786,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     return regions.newBuffer(bytes);
   }
 
+  @Override
+  public long lockableBufferBytes() {
+    return regions.lockableBufferBytes();
+  }
+
   /** 0 for a file that another node has open for writing. */
   @Override
   public long leasedNanos(InodeId inode) {

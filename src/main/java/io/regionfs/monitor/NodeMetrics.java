@@ -142,6 +142,16 @@ public final class NodeMetrics {
         "Files whose cached pages were lost with their lease",
         mount,
         m -> m.pageCache().recalls());
+    counter(
+        "ahead.fetches",
+        "Pieces of other hosts' files that were fetched ahead of sequential readers",
+        mount,
+        m -> m.pageCache().fetchesAhead());
+    counter(
+        "ahead.reads",
+        "Read requests that were answered from such pieces",
+        mount,
+        m -> m.pageCache().readsFromAhead());
   }
 
   /** Micrometer cannot take over buckets that are counted already, so this goes around it. */

@@ -69,6 +69,10 @@ public final class LockedMemory {
     return Math.max(limitBytes / 4, limitBytes / 2 - 8 * MIB);
   }
 
+  public long bufferBytes() {
+    return limitBytes / 16;
+  }
+
   public long stagingBytes() {
     return limitBytes / 16;
   }
@@ -94,7 +98,7 @@ public final class LockedMemory {
 
   /** Counts memory that is to stay registered, if there is room. {@link #release} follows. */
   public boolean tryKeep(long bytes) {
-    if (isLimited() && keptBytes.addAndGet(bytes) > limitBytes / 16) {
+    if (isLimited() && keptBytes.addAndGet(bytes) > bufferBytes()) {
       release(bytes);
       return false;
     }

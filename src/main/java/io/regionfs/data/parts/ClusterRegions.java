@@ -114,7 +114,11 @@ public final class ClusterRegions implements Regions {
   }
 
   Regions at(NodeId host) {
-    return host.equals(self) ? local : remote;
+    return isThisHost(host) ? local : remote;
+  }
+
+  boolean isThisHost(NodeId host) {
+    return host.equals(self);
   }
 
   Environment environment() {
@@ -455,6 +459,11 @@ public final class ClusterRegions implements Regions {
   @MustBeClosed
   public TransferBuffer newBuffer(int bytes) {
     return remote.newBuffer(bytes);
+  }
+
+  @Override
+  public long lockableBufferBytes() {
+    return remote.lockableBufferBytes();
   }
 
   /** Does nothing: the caller of the constructor closes the regions. */

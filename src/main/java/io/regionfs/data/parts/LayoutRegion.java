@@ -205,6 +205,16 @@ public final class LayoutRegion implements Region {
   }
 
   @Override
+  public boolean needsTransfers() {
+    for (var part : view.layout.parts()) {
+      if (!regions.isThisHost(part.primary())) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  @Override
   public void readsUnder(LongSupplier lease) {
     backupReads = new BackupReads(inode, regions, lease);
   }

@@ -434,6 +434,11 @@ public final class RemoteRegions implements Regions {
   }
 
   @Override
+  public long lockableBufferBytes() {
+    return fabric.lockedMemory().bufferBytes();
+  }
+
+  @Override
   public void close() {
     homes.close();
     homesOfLeases.close();

@@ -23,6 +23,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -297,30 +298,35 @@ public final class InodePages {
   }
 
   /** Fills pages of the kernel. */
-  public void read(Region region, long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void read(Region region, Range pages, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
+    int length = (int) pages.length();
     long now = give(length);
     if (!writable && region instanceof ReadOnlyRegion) {
       givenWithoutDigestsAt.accumulateAndGet(now, Math::max);
-      region.readPages(offset, length, staging, sink);
+      region.readPages(pages.from(), length, staging, sink);
       return;
     }
-    Range range = beginRequest(offset, length);
+    Range range = beginRequest(pages.from(), length);
     try {
       if (writable) {
-        sink.accept(staging.address(), readWithTwins(region, range, staging, now));
-      } else {
+        sink.accept(staging.address(), readWithTwins(region, range, staging, ahead, now));
+      } else if (!ahead.tryRead(region, staging, digesting(range, now, address -> true, sink))) {
         region.readPages(
-            offset,
-            length,
-            staging,
-            (address, count) -> {
-              recordByDigests(range, address == staging.address() ? address : 0, count, now);
-              sink.accept(address, count);
-            });
+            range.from(), length, staging, digesting(range, now, address -> address == staging.address(), sink));
       }
     } finally {
       endRequest(range);
     }
+  }
+
+  /**
+   * @param isCopy whether the bytes at an address stay as they are during the call
+   */
+  private ReadSink digesting(Range range, long now, LongPredicate isCopy, ReadSink sink) {
+    return (address, count) -> {
+      recordByDigests(range, isCopy.test(address) ? address : 0, count, now);
+      sink.accept(address, count);
+    };
   }
 
   /**
@@ -351,14 +357,18 @@ public final class InodePages {
   }
 
   /** Returns the number of bytes in the buffer. */
-  private int readWithTwins(Region region, Range range, TransferBuffer staging, long now) {
+  private int readWithTwins(Region region, Range range, TransferBuffer staging, FetchedBytes ahead, long now) {
     int length = (int) (range.to() - range.from());
     // The kernel does not have these pages now, so their old twins are useless. Without these
     // twins, the thread that makes room for twins never waits for this read.
     forgetTwins(range.from(), range.to());
     // The twin must be exactly what the kernel gets, but a region's own memory may change
     // meanwhile. So both get the bytes of the staging buffer.
-    int read = ReadSink.readInto(region, range.from(), length, staging);
+    ReadSink.Collector copy = new ReadSink.Collector(staging);
+    if (!ahead.tryRead(region, staging, copy)) {
+      region.read(range.from(), length, staging, copy);
+    }
+    int read = copy.count();
     // Not in the sink: the region may be locked there, and this waits for twin memory.
     if (!remember(now, range.from(), length, staging.address(), read)) {
       throw new FsException(Errno.ENOMEM, "no room for twins of inode " + inode);

@@ -105,6 +105,14 @@ final class FileHandlers implements AutoCloseable {
       }
     }
 
+    void writeBack(long offset, long length, Runnable write) {
+      if (cache != null) {
+        cache.writeBack(offset, offset + length, write);
+      } else {
+        write.run();
+      }
+    }
+
     void beforeDirect(long offset, long length) {
       if (cache != null) {
         cache.beforeDirect(offset, length);
@@ -475,11 +483,8 @@ final class FileHandlers implements AutoCloseable {
 
   /** Pages are written back to their own offset, even if the file was opened with O_APPEND. */
   private void writePages(Request in, Opened opened, long offset, int length) {
-    if (opened.cache != null) {
-      opened.cache.onStores(offset + length);
-    }
     try {
-      opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length);
+      opened.writeBack(offset, length, () -> opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length));
     } catch (FsException e) {
       opened.onChanged(); // reads must not find the refused bytes in the pages
       // After other failures the pages stay, because they may not be fetched again.

@@ -4,7 +4,8 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.processes.Processes;
 import io.regionfs.posix.processes.SharedMappings;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.threads.SystemEnvironment;
+import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -12,8 +13,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -40,8 +39,7 @@ final class WritableMappings implements AutoCloseable {
   /** By handle: the files that are open to read and write, and whose mapping is not noted. */
   private final Map<Long, Candidate> candidates = new ConcurrentHashMap<>();
 
-  private final ScheduledExecutorService timer = DaemonThreads.timer("fuse-mappings");
-  private final ExecutorService calls = DaemonThreads.pool(THREADS, "fuse-mapping-notes");
+  private final Workers threads = new Workers(SystemEnvironment.ofProcess(), "fuse-mappings", THREADS);
   private final AtomicBoolean sweeping = new AtomicBoolean();
   private volatile long device;
 
@@ -51,6 +49,7 @@ final class WritableMappings implements AutoCloseable {
     final OpenFile file;
     final int opener;
     volatile long nextLook = System.nanoTime();
+    volatile long pauseNanos;
     volatile boolean isMapped;
 
     /** Of the opener, which may end before it. Only for sweeps; 0 before the first one. */
@@ -70,7 +69,7 @@ final class WritableMappings implements AutoCloseable {
       isMapped = true;
       if (noted == null) {
         noted =
-            CompletableFuture.runAsync(this::tell, calls)
+            CompletableFuture.runAsync(this::tell, threads)
                 .completeOnTimeout(null, PATIENCE.toNanos(), TimeUnit.NANOSECONDS);
       }
       return noted;
@@ -82,13 +81,13 @@ final class WritableMappings implements AutoCloseable {
         candidates.remove(handle);
       } catch (RuntimeException e) {
         LOG.debug("The mapping of inode {} is not noted yet: {}", inode, e.getMessage());
-        var unused = timer.schedule(this::retry, INTERVAL.toNanos(), TimeUnit.NANOSECONDS);
+        threads.schedule(INTERVAL, this::retry);
       }
     }
 
     private void retry() {
       if (candidates.containsKey(handle)) {
-        calls.execute(this::tell);
+        tell();
       }
     }
   }
@@ -124,7 +123,11 @@ final class WritableMappings implements AutoCloseable {
     if (mappedBy(thread).map(inodes -> inodes.contains(one.inode.value())).orElse(true)) {
       return true;
     }
-    one.nextLook = start + PAUSE_FACTOR * (System.nanoTime() - start);
+    // While READs keep coming, the pause doubles until it is that of the sweeps.
+    long doubled = start - one.nextLook < one.pauseNanos ? 2 * one.pauseNanos : 0;
+    one.pauseNanos =
+        Math.max(PAUSE_FACTOR * (System.nanoTime() - start), Math.min(doubled, INTERVAL.toNanos()));
+    one.nextLook = start + one.pauseNanos;
     return false;
   }
 
@@ -132,10 +135,9 @@ final class WritableMappings implements AutoCloseable {
     return SharedMappings.writable(thread, (int) device, (int) (device >>> 32));
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // a sweep always schedules the next one
   private void sweepAfter(long nanos) {
-    if (!candidates.isEmpty() && !timer.isShutdown() && sweeping.compareAndSet(false, true)) {
-      timer.schedule(this::sweep, nanos, TimeUnit.NANOSECONDS);
+    if (!candidates.isEmpty() && !threads.isClosed() && sweeping.compareAndSet(false, true)) {
+      threads.schedule(Duration.ofNanos(nanos), this::sweep);
     }
   }
 
@@ -159,7 +161,6 @@ final class WritableMappings implements AutoCloseable {
 
   @Override
   public void close() {
-    timer.shutdownNow();
-    calls.shutdownNow();
+    threads.close();
   }
 }

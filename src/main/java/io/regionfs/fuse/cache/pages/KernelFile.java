@@ -107,6 +107,9 @@ final class KernelFile {
   /** As {@link #most}: any size is possible. As an offset: nowhere. */
   static final long ANY = Long.MAX_VALUE;
 
+  /** As {@link #bytesStamp}: the bytes may be changing. */
+  static final long NO_STAMP = -1;
+
   /** A thread of which nothing else is known has acted after this time. */
   static final long TAKING_NANOS = Duration.ofMillis(250).toNanos();
 
@@ -264,6 +267,8 @@ final class KernelFile {
 
   /** This host's requests in progress that may make the file longer. */
   private int changes;
+
+  private long changesBegun;
 
   /** The small reads since the pages became current. */
   private int misses;
@@ -513,6 +518,15 @@ final class KernelFile {
   /** A request begins or has ended that may make the file longer. It revokes before it ends. */
   synchronized void onChanging(boolean begins) {
     changes += begins ? 1 : -1;
+    changesBegun += begins ? 1 : 0;
+  }
+
+  /**
+   * While this number and the lease last, only this host's write-backs change the file's bytes. A
+   * number never comes back.
+   */
+  synchronized long bytesStamp() {
+    return changes > 0 || isUntrusted() ? NO_STAMP : generation + changesBegun;
   }
 
   /** Counts a small read of current pages, and returns the count. */

@@ -2,6 +2,7 @@ package io.regionfs.fuse.cache.pages;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.fs.pages.FetchedBytes;
 import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.fuse.cache.own.KernelInodes;
@@ -61,6 +62,7 @@ public final class PageCache {
   private final UnleasedFiles unleased;
   private final DropQueue drops = new DropQueue(SystemEnvironment.ofProcess());
   private final Prefetcher prefetcher = new Prefetcher();
+  private final Fetchers fetchers;
   private final LongAdder hits = new LongAdder();
   private final LongAdder misses = new LongAdder();
   private final LongAdder recalls = new LongAdder();
@@ -72,8 +74,11 @@ public final class PageCache {
    * @param hits cached opens that found the pages of an earlier one current
    * @param misses cached opens that began without pages
    * @param recalls how often the current pages of a file were lost with their lease
+   * @param fetchesAhead the pieces that were fetched ahead of READs
+   * @param readsFromAhead the READs that these have answered
    */
-  public record Counts(boolean enabled, long hits, long misses, long recalls) {}
+  public record Counts(
+      boolean enabled, long hits, long misses, long recalls, long fetchesAhead, long readsFromAhead) {}
 
   public PageCache(
       FileSystem fileSystem,
@@ -87,6 +92,7 @@ public final class PageCache {
     this.kernel = new MountedKernel(pages, drops, notifier, ownCalls, writeBacks);
     this.files = new CachedFiles(fileSystem, kernel);
     this.unleased = new UnleasedFiles(fileSystem, this::isOnlyMapped);
+    this.fetchers = Fetchers.of(SystemEnvironment.ofProcess(), fileSystem);
   }
 
   /**
@@ -110,7 +116,7 @@ public final class PageCache {
   }
 
   public Counts counts() {
-    return new Counts(enabled, hits.sum(), misses.sum(), recalls.sum());
+    return new Counts(enabled, hits.sum(), misses.sum(), recalls.sum(), fetchers.fetches.sum(), fetchers.answeredReads.sum());
   }
 
   /**
@@ -278,9 +284,9 @@ public final class PageCache {
       }
     }
 
-    /** As {@link KernelFile#onWriteBack}. */
-    public void onStores(long end) {
-      state.onWriteBack(end);
+    /** As {@link PageKeeper#writeBack}. */
+    public void writeBack(long from, long to, Runnable write) {
+      keeper.writeBack(from, to, write);
     }
 
     /** As {@link KernelFile#onSynced}. */
@@ -416,10 +422,11 @@ public final class PageCache {
       } else if (cached) {
         open.evidence.onRead(read.length(), state.most());
       }
+      FetchedBytes ahead = cached && enabled ? keeper.fetchedFor(read, fetchers) : FetchedBytes.NONE;
       Errno refusal =
           keeper.read(
               read,
-              sink -> file.readPages(read.offset(), read.length(), out.staging(), sink),
+              sink -> file.readPages(read.offset(), read.length(), out.staging(), ahead, sink),
               () -> file.stat().size(),
               out);
       if (refusal != null) {
@@ -670,6 +677,7 @@ public final class PageCache {
   }
 
   public void close() {
+    fetchers.close();
     unleased.close();
     drops.close();
     inodes = null;

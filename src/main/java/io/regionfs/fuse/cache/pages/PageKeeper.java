@@ -8,6 +8,7 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.KeptPages;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.fs.pages.FetchedBytes;
 import io.regionfs.fuse.cache.pages.Kernel.Reach;
 import io.regionfs.fuse.cache.pages.KernelFile.Flight;
 import io.regionfs.fuse.cache.pages.KernelFile.Open;
@@ -21,9 +22,11 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Lock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -89,6 +92,9 @@ public final class PageKeeper {
   /** Whether a write holds its page while it waits for the READs of earlier ones. */
   private volatile boolean writeWaits;
 
+  /** Made for the first READ that could profit. */
+  private final AtomicReference<@Nullable BytesAhead> ahead = new AtomicReference<>();
+
   PageKeeper(InodeId inode, FileSystem fileSystem, Kernel kernel, Lock turn) {
     this.inode = inode;
     this.fileSystem = fileSystem;
@@ -116,6 +122,27 @@ public final class PageKeeper {
   }
 
   // READs
+
+  /** For a READ through a cached descriptor. Other hosts may change the files of the others. */
+  FetchedBytes fetchedFor(PageRequest read, Fetchers fetchers) {
+    return (region, staging, sink) -> {
+      long size = state.most();
+      if (size <= fetchers.buffers.pieceBytes() || !region.needsTransfers()) {
+        return false;
+      }
+      if (ahead.get() == null) {
+        ahead.compareAndSet(null, new BytesAhead(fetchers));
+      }
+      return Objects.requireNonNull(ahead.get())
+          .tryRead(read, new BytesAhead.Source(region, leasedStamp(), size), staging, sink);
+    };
+  }
+
+  /** The stamp is read on both sides, because a revocation precedes a later lease. */
+  private long leasedStamp() {
+    long stamp = state.bytesStamp();
+    return isLeased() && stamp == state.bytesStamp() ? stamp : KernelFile.NO_STAMP;
+  }
 
   /** Answers a READ of pages, or returns the error for it. */
   @Nullable Errno read(
@@ -304,20 +331,24 @@ public final class PageKeeper {
     }
   }
 
-  /** Ends a descriptor. Waits for a correction that may be using its file. */
+  /** Ends a descriptor. Waits for a correction or a fetch that may be using its file. */
   void close(Open open) {
     if (open.evidence.isMapped() && isFollowed()) {
       state.onPagesLeft(kept().cached(inode));
     }
     if (!open.isReader() && !open.stores) {
       state.onClosed(open);
-      return;
+    } else {
+      turn.lock();
+      try {
+        state.onClosed(open);
+      } finally {
+        turn.unlock();
+      }
     }
-    turn.lock();
-    try {
-      state.onClosed(open);
-    } finally {
-      turn.unlock();
+    BytesAhead fetched = ahead.get();
+    if (fetched != null && !state.isOpen()) {
+      fetched.onLastClose();
     }
   }
 
@@ -463,6 +494,19 @@ public final class PageKeeper {
   }
 
   // Writes
+
+  /** Runs the write-back of stores into a mapping. Its answer follows. */
+  void writeBack(long from, long to, Runnable write) {
+    state.onWriteBack(to);
+    try {
+      write.run();
+    } finally {
+      BytesAhead fetched = ahead.get();
+      if (fetched != null) {
+        fetched.onWrittenBack(from, to);
+      }
+    }
+  }
 
   /** Answers a write that ends here and holds no page. */
   public void answerWrite(long end, int thread, Runnable answer) {

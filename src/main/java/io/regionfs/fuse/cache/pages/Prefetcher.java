@@ -27,6 +27,10 @@ final class Prefetcher {
   private static final long MOST_WRITABLE_BYTES = 192 << 20;
 
   private static final long PIECE_BYTES = 1 << 20;
+
+  /** Up to Linux 6.18, readahead(2) ignores what lies beyond the read-ahead of a user's mount. */
+  private static final long CALL_BYTES = 128 << 10;
+
   private static final int PIECES_IN_FLIGHT = 2;
 
   private final Semaphore running = new Semaphore(2);
@@ -74,7 +78,9 @@ final class Prefetcher {
     long oneByte = Memory.allocate(1);
     try {
       for (long at = 0; at < file.state.most() && wanted.getAsBoolean(); at += PIECE_BYTES) {
-        long unused = descriptors.call(Syscalls.READAHEAD, descriptor, at, PIECE_BYTES, 0);
+        for (long part = at; part < at + PIECE_BYTES; part += CALL_BYTES) {
+          long unused = descriptors.call(Syscalls.READAHEAD, descriptor, part, CALL_BYTES, 0);
+        }
         long earlier = at - (PIECES_IN_FLIGHT - 1) * PIECE_BYTES;
         if (earlier >= 0
             && descriptors.call(Syscalls.PREAD64, descriptor, oneByte, 1, earlier) < 0) {

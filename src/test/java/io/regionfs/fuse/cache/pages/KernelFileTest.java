@@ -7,6 +7,8 @@ import io.regionfs.fuse.cache.pages.ModelKernel.Release;
 import io.regionfs.fuse.cache.pages.ModelRace.Call;
 import io.regionfs.posix.LibC;
 import io.regionfs.testing.Rounds;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -24,10 +26,14 @@ class KernelFileTest {
   /** Commas separate the programs. */
   private static void race(
       Release release, String programs, int seeds, long longestNanos, Consumer<ModelHost> change) {
+    race(release, programs, seeds, longestNanos, 1, change);
+  }
 
+  private static void race(
+      Release release, String programs, int seeds, long longestNanos, int leastRecords, Consumer<ModelHost> change) {
     for (int seed = 0; seed < seeds; seed++) {
       try (ModelHost host =
-          new ModelHost(seed, release, new byte[(1 + seed % 5) * ModelRace.RECORD])) {
+          new ModelHost(seed, release, new byte[(leastRecords + seed % 5) * ModelRace.RECORD])) {
         host.leased = !programs.contains("OTHER_") && seed % 2 == 1;
         change.accept(host);
         if (host.announcesStores && programs.matches(".*\\b(STORE|WRITE).*")) {
@@ -100,6 +106,45 @@ class KernelFileTest {
     for (Release release : Release.values()) {
       race(release, programs, SEEDS, PageKeeper.PATIENT_NANOS, host -> {});
     }
+  }
+
+  /** Races on a file that is long enough to be fetched ahead. Returns the READs that profit. */
+  private static long raceAhead(Release release, String programs, int seeds, Consumer<ModelHost> change) {
+    List<ModelHost> hosts = new ArrayList<>();
+    race(release, programs, seeds, Long.MAX_VALUE, 64, host -> {
+          host.leased = true;
+          hosts.add(host);
+          change.accept(host);
+        });
+    return hosts.stream().mapToLong(host -> host.fetchers.answeredReads.sum()).sum();
+  }
+
+  /** {@link ModelHost#read} checks each answer. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "READ, READ RECLAIM, OTHER_RECALLS",
+        "READ, READ RECLAIM, OVERWRITE APPEND SHORTEN LENGTHEN",
+        "READ RECLAIM, WRITE WRITE_PAGES",
+        "STORE_ALL, READ, SYNC RECLAIM"
+      })
+  void bytesThatWereFetchedAheadAreNeverStale(String programs) {
+    for (Release release : Release.values()) {
+      assertThat(raceAhead(release, programs, SEEDS / 4, host -> {})).isPositive();
+    }
+  }
+
+  @Test
+  void nothingIsFetchedAheadWithoutALeaseThatCoversTheBytes() {
+    assertThat(raceAhead(Release.LINUX_6_8, "READ", 2, host -> host.leased = false)).isZero();
+    assertThat(raceAhead(Release.LINUX_6_8, "READ", 2, host -> host.state.distrust())).isZero();
+  }
+
+  @Test
+  void fetchedBytesAreStaleUnlessAWriteBackEndsThem() {
+    assertThatThrownBy(
+            () -> raceAhead(Release.LINUX_6_8, "STORE_ALL", 2000, host -> host.announcesWriteBacks = false))
+        .hasMessageContaining("the answer to the READ");
   }
 
   /** The readers begin after the truncation, so each must end where the file does. */

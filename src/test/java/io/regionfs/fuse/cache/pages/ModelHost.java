@@ -50,8 +50,12 @@ import org.jspecify.annotations.Nullable;
 final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   private static final InodeId INODE = new InodeId(2);
 
+  /** Some READs lie in two pieces. */
+  private static final int PIECE_BYTES = 3 * PAGE;
+
   final Interleaving threads;
   final ModelKernel kernel;
+  final Fetchers fetchers;
   final PageKeeper keeper =
       new PageKeeper(INODE, fake(FileSystem.class, this::serve), this, new Turn());
   final KernelFile state = keeper.state;
@@ -70,6 +74,9 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   /** False keeps a recall from the state machine. */
   boolean announcesRecalls = true;
+
+  /** False keeps write-backs from the bytes that are fetched ahead. */
+  boolean announcesWriteBacks = true;
 
   private final TwinEvictor memory = new TwinEvictor(SystemEnvironment.ofProcess(), 1 << 20);
   private final InodePages twins = new InodePages(INODE, memory);
@@ -101,7 +108,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   private record Buffer(long address, int capacity) implements TransferBuffer {
     static Buffer of(byte[] bytes) {
-      Buffer buffer = new Buffer(Memory.allocate(2L * PAGE), 2 * PAGE);
+      Buffer buffer = new Buffer(Memory.allocate(PIECE_BYTES), PIECE_BYTES);
       Memory.put(buffer.address, bytes, 0, bytes.length);
       return buffer;
     }
@@ -115,6 +122,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   ModelHost(long seed, ModelKernel.Release release, byte[] file) {
     threads = new Interleaving(seed);
     kernel = new ModelKernel(threads, release, this, file.length);
+    fetchers = new Fetchers(new ModelEnvironment(threads), new PieceBuffers.Limits(PIECE_BYTES, PieceBuffers.LEAST, () -> 0), bytes -> Buffer.of(new byte[0]));
     versions.add(file);
     state.mayBe(ANY);
     open(LibC.O_RDONLY);
@@ -199,7 +207,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
       case "attributes" -> askAttributes();
       case "keptPages" -> kept;
       case "stat" -> askAttributes().stat();
-      case "isUsable" -> true;
+      case "isUsable", "needsTransfers" -> true;
       default -> throw new UnsupportedOperationException(method);
     };
   }
@@ -299,17 +307,22 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   @Override
   public void read(PageRequest read, Consumer<Optional<byte[]>> answer) {
+    int first = versions.size() - 1;
+    Changes.Range range = new Changes.Range(read.offset(), read.end());
     try (Buffer staging = Buffer.of(new byte[0])) {
       ReadSink out =
           (address, count) -> {
             assertThat(kernel.size).as("the kernel's size").isLessThanOrEqualTo(state.most());
             byte[] bytes = new byte[count];
             Memory.get(address, bytes, 0, count);
+            assertThat(versions.subList(first, versions.size()).stream().anyMatch(file -> Arrays.equals(bytesFor(read, file), bytes)))
+                .as("the answer to the READ at %d is of a version since its arrival", read.offset())
+                .isTrue();
             answer.accept(Optional.of(bytes));
           };
       if (keeper.read(
               read,
-              sink -> twins.read(region, read.offset(), read.length(), staging, sink),
+              sink -> twins.read(region, range, staging, keeper.fetchedFor(read, fetchers), sink),
               this::askSize,
               out)
           != null) {
@@ -318,11 +331,15 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
     }
   }
 
+  private static byte[] bytesFor(PageRequest read, byte[] file) {
+    return Arrays.copyOfRange(file, (int) Math.min(read.offset(), file.length), (int) Math.min(read.end(), file.length));
+  }
+
   @Override
   public void writeBack(long offset, byte[] bytes) {
-    state.onWriteBack(offset + bytes.length);
+    long end = offset + bytes.length;
     try (Buffer source = Buffer.of(bytes)) {
-      twins.write(region, offset, source, 0, bytes.length);
+      keeper.writeBack(announcesWriteBacks ? offset : ANY, end, () -> twins.write(region, offset, source, 0, bytes.length));
     }
   }
 
@@ -445,6 +462,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   @Override
   public void close() {
+    fetchers.close();
     twins.endStores(false);
     memory.close();
   }

@@ -27,6 +27,8 @@ final class ModelRace {
     LOOKUP,
     STORE,
     STORE_HEADER,
+    STORE_ALL,
+    OVERWRITE,
     SYNC,
     RECLAIM,
     APPEND,
@@ -113,6 +115,8 @@ final class ModelRace {
       case LOOKUP -> threads.note("lookup leaves " + kernel.lookup());
       case STORE -> store(kernel.stat(false) - RECORD);
       case STORE_HEADER -> store(0);
+      case STORE_ALL -> storeAll();
+      case OVERWRITE -> host.whileChanging(this::overwriteDirectly);
       case SYNC -> kernel.sync();
       case RECLAIM -> host.dropAll();
       case APPEND -> host.whileChanging(() -> append(self));
@@ -211,8 +215,25 @@ final class ModelRace {
     }
   }
 
-  private void read() {
+  /** A pass over a mapping while memory is short: some pages are read again at once. */
+  private void storeAll() {
+    for (long at = 0; at < kernel.size; at += PageRequest.PAGE) {
+      store(at);
+      if (threads.random.nextInt(4) == 0) {
+        kernel.invalidate(at, at + 1);
+        kernel.touch(at);
+      }
+    }
+  }
 
+  private void overwriteDirectly() {
+    long at = anyRecord();
+    threads.preempt();
+    host.writeAtHome(at, newRecord(at));
+    threads.preempt();
+  }
+
+  private void read() {
     int first = host.versions.size() - 1;
     byte[] found = kernel.read();
     List<byte[]> during = host.versions.subList(first, host.versions.size());
