@@ -11,7 +11,8 @@ import java.nio.file.Path;
  * calls madvise(2). The kernel should notice random access after a hundred misses. But it counts
  * the neighbours that it mapped with each page as hits (seen on Linux 6.18).
  *
- * <p>This does not affect read(2), nor files that were opened before.
+ * <p>Up to Linux 6.18 the value also limits the requests of read(2). It does not affect files that
+ * were opened before.
  */
 final class ReadAhead {
   static final int KIB = FuseLimits.MAX_TRANSFER_BYTES / 1024;

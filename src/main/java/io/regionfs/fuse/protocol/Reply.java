@@ -33,6 +33,7 @@ public final class Reply implements ReadSink, AutoCloseable {
   private boolean answered;
   private boolean succeeded;
   private int dataBytes;
+  private long residentAddress;
   private boolean handedOver;
 
   /**
@@ -64,6 +65,7 @@ public final class Reply implements ReadSink, AutoCloseable {
     answered = false;
     succeeded = false;
     dataBytes = 0;
+    residentAddress = 0;
     handedOver = false;
   }
 
@@ -174,11 +176,16 @@ public final class Reply implements ReadSink, AutoCloseable {
     Memory.putLong(message + Header.UNIQUE, unique);
   }
 
+  /** The bytes at this address are in a buffer that this process has filled, as the staging one. */
+  public void onResident(long address) {
+    residentAddress = address;
+  }
+
   @Override
   public void accept(long address, int length) {
     header(Header.BYTES + length, 0);
     dataBytes = length;
-    if (length > 0 && (staging == null || address != staging.address())) {
+    if (length > 0 && address != residentAddress && (staging == null || address != staging.address())) {
       // A page fault while the kernel copies would give EIO if this process were killed then.
       PageTables.populateForReading(address, length);
     }

@@ -66,9 +66,7 @@ final class BytesAhead {
     final ReadRun run;
     final List<Held> pieces = new ArrayList<>(0);
 
-    /** That of the last READ. If its next one is elsewhere, the run has ended. */
-    int thread;
-
+    /** Whether a READ has come since the last look for idle readers. */
     boolean active;
 
     Reader(ReadRun run) {
@@ -130,7 +128,6 @@ final class BytesAhead {
       stamp = file.stamp;
     }
     Reader reader = readerOf(read);
-    reader.thread = read.thread();
     reader.active = true;
     reader.run.add(read);
     List<FetchedPiece> needed = claim(reader, read);
@@ -150,7 +147,7 @@ final class BytesAhead {
         return found;
       }
     }
-    end(reader -> reader.thread == read.thread());
+    end(reader -> reader.run.isOf(read.thread())); // it has gone elsewhere
     if (readers.size() == MOST_READERS) {
       end(readers.get(0)::equals);
     }

@@ -35,8 +35,8 @@ final class Fetchers implements AutoCloseable {
   Fetchers(Environment environment, PieceBuffers.Limits limits, IntFunction<TransferBuffer> maker) {
     this.environment = environment;
     this.buffers = new PieceBuffers(environment, limits, maker);
-    // A small host is busy with four. More would only push each other out of its caches.
-    this.mostDepth = Integer.getInteger("depth", within(4, 2L * environment.processors(), 16));
+    // On two processors, eight were slower than four.
+    this.mostDepth = within(4, 2L * environment.processors(), 16);
     this.threads = new Workers(environment, "fuse-ahead", Integer.MAX_VALUE);
   }
 

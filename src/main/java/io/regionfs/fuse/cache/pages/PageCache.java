@@ -422,7 +422,7 @@ public final class PageCache {
       } else if (cached) {
         open.evidence.onRead(read.length(), state.most());
       }
-      FetchedBytes ahead = cached && enabled ? keeper.fetchedFor(read, fetchers) : FetchedBytes.NONE;
+      FetchedBytes ahead = mayFetchAhead(read) ? fetchedFor(read, out) : FetchedBytes.NONE;
       Errno refusal =
           keeper.read(
               read,
@@ -432,6 +432,20 @@ public final class PageCache {
       if (refusal != null) {
         out.error(refusal);
       }
+    }
+
+    /** The {@link Prefetcher} keeps its own READs in flight, and skips the kernel's pages. */
+    private boolean mayFetchAhead(PageRequest read) {
+      KernelInodes mounted = inodes;
+      return cached && enabled && mounted != null && !mounted.descriptors.isUsedBy(read.thread());
+    }
+
+    private FetchedBytes fetchedFor(PageRequest read, Reply out) {
+      return (region, staging, sink) ->
+          keeper.fetchedFor(read, fetchers).tryRead(region, staging, (address, count) -> {
+                out.onResident(address);
+                sink.accept(address, count);
+              });
     }
 
     private void becomeReader() {

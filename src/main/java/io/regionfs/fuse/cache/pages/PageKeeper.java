@@ -123,7 +123,7 @@ public final class PageKeeper {
 
   // READs
 
-  /** For a READ through a cached descriptor. Other hosts may change the files of the others. */
+  /** Only for a cached descriptor, whose open has checked that a lease covers the bytes. */
   FetchedBytes fetchedFor(PageRequest read, Fetchers fetchers) {
     return (region, staging, sink) -> {
       long size = state.most();

@@ -28,7 +28,10 @@ final class Prefetcher {
 
   private static final long PIECE_BYTES = 1 << 20;
 
-  /** Up to Linux 6.18, readahead(2) ignores what lies beyond the read-ahead of a user's mount. */
+  /**
+   * Up to Linux 6.18, one readahead(2) on a user's mount brings no more. So each call asks for the
+   * rest of its piece, and costs no request where an earlier one has brought that.
+   */
   private static final long CALL_BYTES = 128 << 10;
 
   private static final int PIECES_IN_FLIGHT = 2;
@@ -78,8 +81,8 @@ final class Prefetcher {
     long oneByte = Memory.allocate(1);
     try {
       for (long at = 0; at < file.state.most() && wanted.getAsBoolean(); at += PIECE_BYTES) {
-        for (long part = at; part < at + PIECE_BYTES; part += CALL_BYTES) {
-          long unused = descriptors.call(Syscalls.READAHEAD, descriptor, part, CALL_BYTES, 0);
+        for (long part = at, end = at + PIECE_BYTES; part < end; part += CALL_BYTES) {
+          long unused = descriptors.call(Syscalls.READAHEAD, descriptor, part, end - part, 0);
         }
         long earlier = at - (PIECES_IN_FLIGHT - 1) * PIECE_BYTES;
         if (earlier >= 0

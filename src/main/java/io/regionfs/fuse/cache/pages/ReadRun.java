@@ -38,6 +38,9 @@ final class ReadRun {
   /** The largest window, in pieces. */
   private int depth = FIRST_DEPTH;
 
+  /** That of the last READ. */
+  private int thread;
+
   ReadRun(long start, long expectedBytes, int pieceBytes) {
     this.start = start;
     this.end = start;
@@ -49,8 +52,13 @@ final class ReadRun {
     return end - start;
   }
 
+  boolean isOf(int reader) {
+    return thread == reader;
+  }
+
+  /** Another thread has to come closer, or one that reads at random would take the run over. */
   boolean isContinuedBy(PageRequest read) {
-    return Math.abs(read.offset() - end) <= slack()
+    return Math.abs(read.offset() - end) <= (isOf(read.thread()) ? slack() : 2L * read.length())
         && skippedBytes() <= slack() + length() / GAP_FRACTION;
   }
 
@@ -58,6 +66,7 @@ final class ReadRun {
     end = Math.max(end, read.end());
     askedBytes += read.length();
     reads++;
+    thread = read.thread();
   }
 
   /** Whether no READ of this run is expected below this offset any more. */

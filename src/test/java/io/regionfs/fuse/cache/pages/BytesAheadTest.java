@@ -188,6 +188,19 @@ class BytesAheadTest {
   }
 
   @Test
+  void threadsThatTakeTurnsShareTheirPiecesBesideARandomReader() {
+    size = 256 * MIB;
+    Random random = new Random(1);
+    int reads = (int) (size / READ);
+    for (int i = 0; i < reads; i++) {
+      read((long) i * READ, READ, i % 2);
+      read((long) PAGE * random.nextInt((int) (size / PAGE)), PAGE, 2);
+    }
+    assertThat(fetches.get() - reads).isLessThanOrEqualTo(300);
+    assertThat(movedBytes).hasValue(size + (long) reads * PAGE);
+  }
+
+  @Test
   void eachOfSeveralReadersHasItsOwnPieces() {
     scanBy(4, 0, GIB / 4);
     assertThat(fetches.get()).isLessThanOrEqualTo(1_200);
