@@ -11,6 +11,7 @@ and that of the change that wrote them. The calls are
   open NAME                  reads through a new descriptor; the answer is 'none', or FILE SIZE LENGTH BLOCKS
   read NAME FILE OPENED      reads through a descriptor that was opened at that time
   load NAME FILE OPENED      the same through its mapping, after a refresh, a lock or an open
+In one file of each host the blocks follow a hole, which sizes do not count. Readers scan it, so that their nodes fetch the blocks ahead.
 """
 
 import contextlib
@@ -30,7 +31,10 @@ from dataclasses import dataclass
 # No multiple of a page, so the end of a file moves within pages.
 BLOCK = 3000
 MOST_BLOCKS = 8
-FILES_OF_A_HOST = 2
+FILES_OF_A_HOST = 3
+HOLE = 11 << 18
+SCANNED = 9 << 18
+SCAN_STEP = 32 << 10
 MOST_HELD = 8
 READS_IN_A_ROW = 3
 # Between two changes by one host.
@@ -44,6 +48,14 @@ random.seed(f"{sys.argv[5]} {kind} {top} {host}")
 
 def path_of(name: str) -> str:
     return os.path.join(top, kind, name)
+
+
+def start_of(name: str) -> int:
+    return HOLE if name.endswith("-2") else 0
+
+
+def size_of(fd: int, name: str) -> int:
+    return max(0, os.fstat(fd).st_size - start_of(name))
 
 
 def say(*words: object) -> None:
@@ -110,7 +122,7 @@ class Writer:
             with contextlib.suppress(FileNotFoundError):
                 os.remove(new)
             with open(new, "xb", buffering=0) as file:
-                write_all(file.fileno(), self.block() * len(self.blocks), 0)
+                write_all(file.fileno(), self.block() * len(self.blocks), start_of(self.name))
             os.rename(new, path_of(self.name))
             return self.sync_names()
 
@@ -153,9 +165,9 @@ class Writer:
             if self.fd is None:
                 self.fd = os.open(path_of(self.name), os.O_RDWR)
             if truncates:
-                os.ftruncate(self.fd, at * BLOCK)
+                os.ftruncate(self.fd, start_of(self.name) + at * BLOCK)
             else:
-                write_all(self.fd, self.block(), at * BLOCK)
+                write_all(self.fd, self.block(), start_of(self.name) + at * BLOCK)
             os.fsync(self.fd)  # fails if the node is gone, also where the kernel itself writes the file
             return ""
 
@@ -176,10 +188,17 @@ def describe(data: bytes, size: int, file: int) -> str:
     return f"{file} {size} {len(data)} {','.join(blocks) or '-'}"
 
 
-def read_all(fd: int) -> tuple[bytes, int]:
+def read_all(fd: int, name: str) -> tuple[bytes, int]:
     """The size comes second, because asking for it could bring the kernel up to date."""
-    data = os.pread(fd, (MOST_BLOCKS + 1) * BLOCK, 0)
-    return data, os.fstat(fd).st_size
+    data = os.pread(fd, (MOST_BLOCKS + 1) * BLOCK, start_of(name))
+    return data, size_of(fd, name)
+
+
+def approach_blocks(fd: int) -> None:
+    """Stops before the kernel reads them. So the next read finds them in the node, unless they have changed."""
+    os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
+    for offset in range(0, SCANNED, SCAN_STEP):
+        os.pread(fd, SCAN_STEP, offset)
 
 
 @dataclass
@@ -192,7 +211,9 @@ class Held:
     mapping: mmap.mmap | None = None
 
     def read(self) -> str:
-        data, size = read_all(self.fd)
+        data, size = read_all(self.fd, self.name)
+        if start_of(self.name) and random.random() < 0.2:
+            approach_blocks(self.fd)
         return describe(data, size, self.file)
 
     def load(self) -> str:
@@ -207,9 +228,9 @@ class Held:
             close(os.open(f"/proc/self/fd/{self.fd}", os.O_RDONLY))
         length = min(len(self.mapping), os.fstat(self.fd).st_size)
         # The kernel copies, so a page that cannot be read is EFAULT and not SIGBUS.
-        with memoryview(self.mapping) as pages, pages[:length] as wanted:
+        with memoryview(self.mapping) as pages, pages[start_of(self.name):length] as wanted:
             copied = os.pwrite(scratch, wanted, 0)
-        return describe(os.pread(scratch, copied, 0), os.fstat(self.fd).st_size, self.file)
+        return describe(os.pread(scratch, copied, 0), size_of(self.fd, self.name), self.file)
 
     def release(self) -> None:
         if self.mapping is not None:
@@ -229,7 +250,7 @@ def open_and_read(name: str) -> str:
         os.stat(path_of(""))  # fails if there is no mount
         return "none"
     try:
-        data, size = read_all(fd)
+        data, size = read_all(fd, name)
     except OSError:
         close(fd)
         raise

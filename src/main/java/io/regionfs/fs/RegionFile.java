@@ -115,7 +115,8 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
-  public void readPages(long offset, int length, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
+  public void readPages(
+      long offset, int length, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
     checkRead(offset, length);
     if (mayBeSmall()
         && hold.inode()

@@ -298,7 +298,8 @@ public final class InodePages {
   }
 
   /** Fills pages of the kernel. */
-  public void read(Region region, Range pages, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
+  public void read(
+      Region region, Range pages, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
     int length = (int) pages.length();
     long now = give(length);
     if (!writable && region instanceof ReadOnlyRegion) {
@@ -312,7 +313,10 @@ public final class InodePages {
         sink.accept(staging.address(), readWithTwins(region, range, staging, ahead, now));
       } else if (!ahead.tryRead(region, staging, digesting(range, now, address -> true, sink))) {
         region.readPages(
-            range.from(), length, staging, digesting(range, now, address -> address == staging.address(), sink));
+            range.from(),
+            length,
+            staging,
+            digesting(range, now, address -> address == staging.address(), sink));
       }
     } finally {
       endRequest(range);
@@ -357,7 +361,8 @@ public final class InodePages {
   }
 
   /** Returns the number of bytes in the buffer. */
-  private int readWithTwins(Region region, Range range, TransferBuffer staging, FetchedBytes ahead, long now) {
+  private int readWithTwins(
+      Region region, Range range, TransferBuffer staging, FetchedBytes ahead, long now) {
     int length = (int) (range.to() - range.from());
     // The kernel does not have these pages now, so their old twins are useless. Without these
     // twins, the thread that makes room for twins never waits for this read.

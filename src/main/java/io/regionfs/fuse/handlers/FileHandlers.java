@@ -484,7 +484,10 @@ final class FileHandlers implements AutoCloseable {
   /** Pages are written back to their own offset, even if the file was opened with O_APPEND. */
   private void writePages(Request in, Opened opened, long offset, int length) {
     try {
-      opened.writeBack(offset, length, () -> opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length));
+      opened.writeBack(
+          offset,
+          length,
+          () -> opened.file.writePages(offset, in.buffer(), in.inBuffer(Write.DATA), length));
     } catch (FsException e) {
       opened.onChanged(); // reads must not find the refused bytes in the pages
       // After other failures the pages stay, because they may not be fetched again.

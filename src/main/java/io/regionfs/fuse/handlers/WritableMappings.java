@@ -39,7 +39,8 @@ final class WritableMappings implements AutoCloseable {
   /** By handle: the files that are open to read and write, and whose mapping is not noted. */
   private final Map<Long, Candidate> candidates = new ConcurrentHashMap<>();
 
-  private final Workers threads = new Workers(SystemEnvironment.ofProcess(), "fuse-mappings", THREADS);
+  private final Workers threads =
+      new Workers(SystemEnvironment.ofProcess(), "fuse-mappings", THREADS);
   private final AtomicBoolean sweeping = new AtomicBoolean();
   private volatile long device;
 

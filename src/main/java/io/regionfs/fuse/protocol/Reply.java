@@ -185,7 +185,9 @@ public final class Reply implements ReadSink, AutoCloseable {
   public void accept(long address, int length) {
     header(Header.BYTES + length, 0);
     dataBytes = length;
-    if (length > 0 && address != residentAddress && (staging == null || address != staging.address())) {
+    if (length > 0
+        && address != residentAddress
+        && (staging == null || address != staging.address())) {
       // A page fault while the kernel copies would give EIO if this process were killed then.
       PageTables.populateForReading(address, length);
     }

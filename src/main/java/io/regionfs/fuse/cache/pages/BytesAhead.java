@@ -149,7 +149,8 @@ final class BytesAhead {
     }
     end(reader -> reader.run.isOf(read.thread())); // it has gone elsewhere
     if (readers.size() == MOST_READERS) {
-      end(readers.get(0)::equals);
+      Reader oldest = readers.get(0);
+      end(oldest::equals);
     }
     Reader fresh =
         new Reader(new ReadRun(read.offset(), lastRunBytes, fetchers.buffers.pieceBytes()));

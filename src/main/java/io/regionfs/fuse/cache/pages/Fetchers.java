@@ -47,7 +47,8 @@ final class Fetchers implements AutoCloseable {
     long lockable = fileSystem.lockableBufferBytes() / 2 / PIECE_BYTES;
     return new Fetchers(
         environment,
-        new PieceBuffers.Limits(PIECE_BYTES, (int) Math.min(wanted, lockable), Fetchers::spareBytes),
+        new PieceBuffers.Limits(
+            PIECE_BYTES, (int) Math.min(wanted, lockable), Fetchers::spareBytes),
         fileSystem::newBuffer);
   }
 

@@ -78,7 +78,12 @@ public final class PageCache {
    * @param readsFromAhead the READs that these have answered
    */
   public record Counts(
-      boolean enabled, long hits, long misses, long recalls, long fetchesAhead, long readsFromAhead) {}
+      boolean enabled,
+      long hits,
+      long misses,
+      long recalls,
+      long fetchesAhead,
+      long readsFromAhead) {}
 
   public PageCache(
       FileSystem fileSystem,
@@ -116,7 +121,13 @@ public final class PageCache {
   }
 
   public Counts counts() {
-    return new Counts(enabled, hits.sum(), misses.sum(), recalls.sum(), fetchers.fetches.sum(), fetchers.answeredReads.sum());
+    return new Counts(
+        enabled,
+        hits.sum(),
+        misses.sum(),
+        recalls.sum(),
+        fetchers.fetches.sum(),
+        fetchers.answeredReads.sum());
   }
 
   /**
@@ -442,10 +453,15 @@ public final class PageCache {
 
     private FetchedBytes fetchedFor(PageRequest read, Reply out) {
       return (region, staging, sink) ->
-          keeper.fetchedFor(read, fetchers).tryRead(region, staging, (address, count) -> {
-                out.onResident(address);
-                sink.accept(address, count);
-              });
+          keeper
+              .fetchedFor(read, fetchers)
+              .tryRead(
+                  region,
+                  staging,
+                  (address, count) -> {
+                    out.onResident(address);
+                    sink.accept(address, count);
+                  });
     }
 
     private void becomeReader() {

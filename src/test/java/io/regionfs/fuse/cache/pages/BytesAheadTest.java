@@ -53,13 +53,17 @@ class BytesAheadTest {
         }
 
         @Override
-        public boolean await(CompletableFuture<?> future, Duration most) throws InterruptedException {
+        public boolean await(CompletableFuture<?> future, Duration most)
+            throws InterruptedException {
           return super.await(future, most.dividedBy(100));
         }
       };
 
   private final Fetchers fetchers =
-      new Fetchers(environment, new PieceBuffers.Limits(MIB, MOST_PIECES, () -> spareBytes), bytes -> new Buffer());
+      new Fetchers(
+          environment,
+          new PieceBuffers.Limits(MIB, MOST_PIECES, () -> spareBytes),
+          bytes -> new Buffer());
   private final BytesAhead ahead = new BytesAhead(fetchers);
   private final Buffer staging = new Buffer();
   private final Region region =
@@ -273,7 +277,8 @@ class BytesAheadTest {
     await("the fetch has begun", () -> hanging.get() == 1);
     Thread.currentThread().interrupt();
     assertThatThrownBy(() -> read(2 * MIB, READ, 1))
-        .isInstanceOfSatisfying(FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EINTR));
+        .isInstanceOfSatisfying(
+            FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EINTR));
     read(2 * MIB, READ, 1);
     ahead.onLastClose();
     assertThat(hanging).hasValue(0);

@@ -31,7 +31,8 @@ class FetchAheadIT extends SharedCluster {
 
   @ParameterizedTest
   @CsvSource({"replicas,1", "replicas,2", "stripe,3x64K"})
-  void aReaderInSequenceTakesAFetchForEachMibAndSeesEachChange(String attribute, String value) throws Exception {
+  void aReaderInSequenceTakesAFetchForEachMibAndSeesEachChange(String attribute, String value)
+      throws Exception {
     Path home = cluster.mnt(1).resolve(attribute + value);
     cluster.exec(1, "mkdir", home).succeeded();
     cluster.exec(1, "setfattr", "-n", "user.regionfs." + attribute, "-v", value, home).succeeded();

@@ -30,7 +30,12 @@ class KernelFileTest {
   }
 
   private static void race(
-      Release release, String programs, int seeds, long longestNanos, int leastRecords, Consumer<ModelHost> change) {
+      Release release,
+      String programs,
+      int seeds,
+      long longestNanos,
+      int leastRecords,
+      Consumer<ModelHost> change) {
     for (int seed = 0; seed < seeds; seed++) {
       try (ModelHost host =
           new ModelHost(seed, release, new byte[(leastRecords + seed % 5) * ModelRace.RECORD])) {
@@ -109,9 +114,16 @@ class KernelFileTest {
   }
 
   /** Races on a file that is long enough to be fetched ahead. Returns the READs that profit. */
-  private static long raceAhead(Release release, String programs, int seeds, Consumer<ModelHost> change) {
+  private static long raceAhead(
+      Release release, String programs, int seeds, Consumer<ModelHost> change) {
     List<ModelHost> hosts = new ArrayList<>();
-    race(release, programs, seeds, Long.MAX_VALUE, 64, host -> {
+    race(
+        release,
+        programs,
+        seeds,
+        Long.MAX_VALUE,
+        64,
+        host -> {
           host.leased = true;
           hosts.add(host);
           change.accept(host);
@@ -143,7 +155,9 @@ class KernelFileTest {
   @Test
   void fetchedBytesAreStaleUnlessAWriteBackEndsThem() {
     assertThatThrownBy(
-            () -> raceAhead(Release.LINUX_6_8, "STORE_ALL", 2000, host -> host.announcesWriteBacks = false))
+            () ->
+                raceAhead(
+                    Release.LINUX_6_8, "STORE_ALL", 2000, host -> host.announcesWriteBacks = false))
         .hasMessageContaining("the answer to the READ");
   }
 

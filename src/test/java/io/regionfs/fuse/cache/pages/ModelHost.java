@@ -122,7 +122,11 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   ModelHost(long seed, ModelKernel.Release release, byte[] file) {
     threads = new Interleaving(seed);
     kernel = new ModelKernel(threads, release, this, file.length);
-    fetchers = new Fetchers(new ModelEnvironment(threads), new PieceBuffers.Limits(PIECE_BYTES, PieceBuffers.LEAST, () -> 0), bytes -> Buffer.of(new byte[0]));
+    fetchers =
+        new Fetchers(
+            new ModelEnvironment(threads),
+            new PieceBuffers.Limits(PIECE_BYTES, PieceBuffers.LEAST, () -> 0),
+            bytes -> Buffer.of(new byte[0]));
     versions.add(file);
     state.mayBe(ANY);
     open(LibC.O_RDONLY);
@@ -315,7 +319,9 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
             assertThat(kernel.size).as("the kernel's size").isLessThanOrEqualTo(state.most());
             byte[] bytes = new byte[count];
             Memory.get(address, bytes, 0, count);
-            assertThat(versions.subList(first, versions.size()).stream().anyMatch(file -> Arrays.equals(bytesFor(read, file), bytes)))
+            assertThat(
+                    versions.subList(first, versions.size()).stream()
+                        .anyMatch(file -> Arrays.equals(bytesFor(read, file), bytes)))
                 .as("the answer to the READ at %d is of a version since its arrival", read.offset())
                 .isTrue();
             answer.accept(Optional.of(bytes));
@@ -332,14 +338,18 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   }
 
   private static byte[] bytesFor(PageRequest read, byte[] file) {
-    return Arrays.copyOfRange(file, (int) Math.min(read.offset(), file.length), (int) Math.min(read.end(), file.length));
+    return Arrays.copyOfRange(
+        file, (int) Math.min(read.offset(), file.length), (int) Math.min(read.end(), file.length));
   }
 
   @Override
   public void writeBack(long offset, byte[] bytes) {
     long end = offset + bytes.length;
     try (Buffer source = Buffer.of(bytes)) {
-      keeper.writeBack(announcesWriteBacks ? offset : ANY, end, () -> twins.write(region, offset, source, 0, bytes.length));
+      keeper.writeBack(
+          announcesWriteBacks ? offset : ANY,
+          end,
+          () -> twins.write(region, offset, source, 0, bytes.length));
     }
   }
 
