@@ -11,7 +11,8 @@ and that of the change that wrote them. The calls are
   open NAME                  reads through a new descriptor; the answer is 'none', or FILE SIZE LENGTH BLOCKS
   read NAME FILE OPENED      reads through a descriptor that was opened at that time
   load NAME FILE OPENED      the same through its mapping, after a refresh, a lock or an open
-In one file of each host the blocks follow a hole, which sizes do not count. Readers scan it, so that their nodes fetch the blocks ahead.
+In one file of each host the blocks follow a hole, which sizes do not count. Readers scan it, so that their nodes
+fetch the blocks ahead.
 """
 
 import contextlib

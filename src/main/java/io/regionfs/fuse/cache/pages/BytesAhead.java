@@ -140,12 +140,16 @@ final class BytesAhead {
 
   @GuardedBy("this")
   private Reader readerOf(PageRequest read) {
-    for (int i = readers.size() - 1; i >= 0; i--) {
-      if (readers.get(i).run.isContinuedBy(read)) {
-        Reader found = readers.remove(i);
-        readers.add(found);
-        return found;
+    Reader longest = null;
+    for (Reader reader : readers) {
+      if (reader.run.isContinuedBy(read) && (longest == null || reader.run.length() > longest.run.length())) {
+        longest = reader;
       }
+    }
+    if (longest != null) {
+      readers.remove(longest);
+      readers.add(longest);
+      return longest;
     }
     end(reader -> reader.run.isOf(read.thread())); // it has gone elsewhere
     if (readers.size() == MOST_READERS) {
