@@ -129,6 +129,14 @@ def without_a_lease() -> None:
         assert cost_of(lambda: scan_mapping(file)).pieces == 0
 
 
+def without_a_cache() -> None:
+    make()
+    time.sleep(1)  # a lease could be had
+    file = os.open(here, os.O_RDONLY)
+    assert cost_of(lambda: scan(file)).pieces == 0
+    assert cost_of(lambda: scan_mapping(file)).pieces == 0
+
+
 def at_home() -> None:
     make(here)
     file = open_cached(os.O_RDONLY)

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("full")
 @Timeout(300)
 class FetchAheadIT extends SharedCluster {
-  private static final Path PROGRAM = Shell.TOP.resolve("src/test/resources/fetch_ahead.py");
+  static final Path PROGRAM = Shell.TOP.resolve("src/test/resources/fetch_ahead.py");
 
   @Override
   protected ClusterFixture start() throws Exception {
