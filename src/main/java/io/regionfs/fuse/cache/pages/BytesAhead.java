@@ -142,7 +142,8 @@ final class BytesAhead {
   private Reader readerOf(PageRequest read) {
     Reader longest = null;
     for (Reader reader : readers) {
-      if (reader.run.isContinuedBy(read) && (longest == null || reader.run.length() > longest.run.length())) {
+      if (reader.run.isContinuedBy(read)
+          && (longest == null || reader.run.length() > longest.run.length())) {
         longest = reader;
       }
     }

@@ -12,13 +12,20 @@ import org.junit.jupiter.api.Timeout;
 class FetchAheadWithoutCacheIT extends SharedCluster {
   @Override
   protected ClusterFixture start() throws Exception {
-    return ClusterFixture.asUser(2, "after-5.15", "-o", "nocache", "--metrics-listen", "127.0.0.1:9470");
+    return ClusterFixture.asUser(
+        2, "after-5.15", "-o", "nocache", "--metrics-listen", "127.0.0.1:9470");
   }
 
   @Test
   void nothingIsFetchedAhead() throws Exception {
     cluster
-        .exec(2, "python3", FetchAheadIT.PROGRAM, "without_a_cache", cluster.mnt(1).resolve("f"), cluster.mnt(2).resolve("f"))
+        .exec(
+            2,
+            "python3",
+            FetchAheadIT.PROGRAM,
+            "without_a_cache",
+            cluster.mnt(1).resolve("f"),
+            cluster.mnt(2).resolve("f"))
         .succeeded();
   }
 }
