@@ -1,5 +1,7 @@
 package io.regionfs.store;
 
+import java.util.concurrent.Executor;
+import java.util.function.Function;
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.Changes;
 import io.regionfs.data.OffsetChecks;
@@ -255,12 +257,7 @@ public final class LentRegion {
             length,
             offset,
             source.isInMemory(),
-            () -> {
-              PassthroughMode direct = lentSlot.direct();
-              if (direct != null) {
-                direct.write(offset, length, source);
-              } else {
-                memory.write(offset, length, source);
+            copier -> { PassthroughMode direct = lentSlot.direct(); if (direct != null) { direct.write(offset, length, source); } else { memory.write(offset, length, source, copier);
                 lentSlot.touch();
                 slot.growTo(offset + length);
               }
@@ -325,12 +322,9 @@ public final class LentRegion {
             length,
             0,
             source.isInMemory(),
-            () -> {
-              if (lentSlot.direct() != null) {
-                throw new FsException(Errno.EIO, "a part of file " + inode + " is passed through");
+            copier -> { if (lentSlot.direct() != null) { throw new FsException(Errno.EIO, "a part of file " + inode + " is passed through");
               }
-              memory.write(offset, length, source);
-              return true;
+              memory.write(offset, length, source, copier); return true;
             });
   }
 
@@ -349,7 +343,7 @@ public final class LentRegion {
       long end = slot.size();
       OffsetChecks.checkWrite(end, length);
       long offset =
-          storing(end, length, end, source.isInMemory(), () -> tryAppend(end, length, source));
+          storing(end, length, end, source.isInMemory(), copier -> tryAppend(end, length, source, copier));
       if (offset >= 0) {
         return offset;
       }
@@ -357,17 +351,17 @@ public final class LentRegion {
   }
 
   /** Returns −1 if the file does not end there any more. */
-  private long tryAppend(long end, long length, MemoryBytes.Source source) {
+  private long tryAppend(long end, long length, MemoryBytes.Source source, Executor copier) {
     PassthroughMode direct = lentSlot.direct();
     if (direct != null) {
       return direct.append(length, source);
     }
-    // The lock prevents a shrink. Other hosts may still extend the file by plain writes, which do
-    // not wait for an append.
+    // The lock prevents a shrink. Plain writes may still extend the file, because they do not wait
+    // for an append.
     if (slot.size() != end) {
       return -1;
     }
-    memory.write(end, length, source);
+    memory.write(end, length, source, copier);
     lentSlot.touch();
     slot.growTo(end + length);
     return end;
@@ -384,43 +378,54 @@ public final class LentRegion {
    * between the size and {@code cleanTo} are zeros then. The store is repeated if it needs an
    * allowance.
    *
-   * @param allocates whether the store gives the range its memory itself, under the exclusive lock.
-   *     Otherwise it finds memory and the shared lock, so it may wait for a transfer
+   * @param allocates whether the store gives the range its memory itself, as a fill. Otherwise it
+   *     finds memory and the shared lock, so it may wait for a transfer
+   * @param store gets the copier for {@link RegionMemory#write}
    */
   private <T> T storing(
-      long offset, long length, long cleanTo, boolean allocates, Supplier<T> store) {
+      long offset, long length, long cleanTo, boolean allocates, Function<Executor, T> store) {
+    long end = offset + length;
     return lentSlot.withAllowance(
         () -> {
           lock.sharedToWrite();
           if (lentSlot.direct() == null
-              && !(memory.extents().contains(offset, offset + length)
-                  && shape.isCleanTo(cleanTo))) {
+              && !(memory.extents().contains(offset, end) && shape.isCleanTo(cleanTo))) {
             lock.unlockShared();
-            lock.exclusiveToWrite();
+            lockToFill(offset, end, cleanTo);
             try {
               if (lentSlot.direct() == null) {
-                shape.cleanTo(cleanTo);
                 if (allocates) {
-                  return store.get();
+                  return store.apply(lock::runUnlocked);
                 }
-                memory.allocate(offset, offset + length);
+                memory.allocate(offset, end, lock::runUnlocked);
               }
               lock.sharedToo();
             } finally {
-              lock.unlockExclusive();
+              lock.unlockFill();
             }
           }
           try {
-            return store.get();
+            return store.apply(Runnable::run);
           } finally {
             lock.unlockShared();
           }
         });
   }
 
+  /** Bytes beyond the size may be those of a running fill, so clearing them waits for all fills. */
+  private void lockToFill(long offset, long end, long cleanTo) {
+    lock.exclusiveToFill(
+        () -> !lentSlot.isDirect() && !memory.isClaimed(offset, end) && shape.isCleanTo(cleanTo),
+        () -> {
+          if (!lentSlot.isDirect()) {
+            shape.cleanTo(cleanTo);
+          }
+        });
+  }
+
   /** Makes sure that a later write of this range finds memory. Nobody can see this. */
   public void reserve(long offset, long length) {
-    Boolean unused = storing(offset, length, offset, false, () -> true);
+    Boolean unused = storing(offset, length, offset, false, copier -> true);
   }
 
   /** The first byte at or after an offset that is in memory; −1 if there is none. */
@@ -543,36 +548,45 @@ public final class LentRegion {
 
   /** The same, and also for ranges behind it that the writer will need, if memory is to spare. */
   public Exposed expose(KeyRequest ask, ExtentSet ahead) {
-    return lentSlot.withAllowance(() -> tryExpose(ask, ahead));
+    return lentSlot.withAllowance(
+        () -> ask.wanted().writes() ? exposeToWriter(ask, ahead) : exposeToReader(ask));
   }
 
-  private Exposed tryExpose(KeyRequest ask, ExtentSet ahead) {
-    long offset = ask.from();
-    long end = ask.to();
-    Wanted wanted = ask.wanted();
-    if (wanted.writes()) {
-      lock.exclusiveToWrite();
-    } else {
-      lock.exclusive();
-    }
+  private Exposed exposeToWriter(KeyRequest ask, ExtentSet ahead) {
+    lockToFill(ask.from(), ask.to(), 0);
     try {
-      long limit = Long.MAX_VALUE;
-      PassthroughMode direct = lentSlot.direct();
-      PieceMemory cached = pieces;
-      if (cached != null && direct == null) {
-        return cached.expose(ask, host.exposures());
-      }
-      boolean grows = !memory.extents().contains(offset, end);
-      if (direct != null) {
-        limit = direct.prepare(offset, end, wanted.writes());
-      } else if (wanted.writes()) {
-        memory.allocate(offset, end);
-        end = memory.tryAllocateAhead(ahead) ? ahead.end() : end;
-      }
-      return new KeyGrant(memory, slot, host.exposures(), ask.extendedTo(end), limit).answer(grows);
+      return grant(ask, ahead);
+    } finally {
+      lock.unlockFill();
+    }
+  }
+
+  private Exposed exposeToReader(KeyRequest ask) {
+    lock.exclusive();
+    try {
+      return grant(ask, new ExtentSet());
     } finally {
       lock.unlockExclusive();
     }
+  }
+
+  private Exposed grant(KeyRequest ask, ExtentSet ahead) {
+    long offset = ask.from();
+    long end = ask.to();
+    long limit = Long.MAX_VALUE;
+    PassthroughMode direct = lentSlot.direct();
+    PieceMemory cached = pieces;
+    if (cached != null && direct == null) {
+      return cached.expose(ask, host.exposures());
+    }
+    boolean grows = !memory.extents().contains(offset, end);
+    if (direct != null) {
+      limit = direct.prepare(offset, end, ask.wanted().writes());
+    } else if (ask.wanted().writes()) {
+      memory.allocate(offset, end, lock::runUnlocked);
+      end = memory.tryAllocateAhead(ahead, lock::runUnlocked) ? ahead.end() : end;
+    }
+    return new KeyGrant(memory, slot, host.exposures(), ask.extendedTo(end), limit).answer(grows);
   }
 
   /**

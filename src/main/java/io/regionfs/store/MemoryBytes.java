@@ -40,6 +40,11 @@ public final class MemoryBytes {
     default boolean isInMemory() {
       return addressOrZero() != 0;
     }
+
+    /** Copies what follows so many bytes. */
+    default Source after(long skipped) {
+      return (done, target, length) -> copy(skipped + done, target, length);
+    }
   }
 
   /** Passes the bytes of a range to the sink. Holes are zeros. */

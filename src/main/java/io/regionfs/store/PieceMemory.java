@@ -96,7 +96,7 @@ final class PieceMemory {
     data.forEach(
         0,
         piece.length(),
-        (from, to) -> memory.write(offset + from, to - from, new MemorySource(address + from)));
+        (from, to) -> memory.write(offset + from, to - from, new MemorySource(address + from), Runnable::run));
     if (data.bytes() < piece.length()) {
       withHoles = withHoles != null ? withHoles : new ExtentSet();
       withHoles.add(offset, offset + Pages.up(piece.length()));

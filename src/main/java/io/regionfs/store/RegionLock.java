@@ -13,11 +13,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * A region's lock. It is held shared to touch bytes, and exclusive to allocate or free memory. Once
  * the region is gone, taking the lock fails with EIO.
+ *
+ * <p>A <i>fill</i> gives memory to pages. It holds the lock exclusive to claim them and to add them
+ * to the set, but not {@linkplain #runUnlocked while it clears or copies them}. So fills of other
+ * pages, and readers, go on meanwhile. All other takers of the exclusive lock wait for whole fills.
  */
 final class RegionLock {
   private final InodeId inode;
   private final RegionMemory memory;
   private final ReadWriteLock lock;
+
+  /** Comes before {@link #lock}. Fills share it, and other exclusive holders have it alone. */
+  private final ReadWriteLock fills;
 
   /**
    * Whether the region is gone: it has no memory any more, and nothing may be touched. Changes
@@ -39,8 +46,9 @@ final class RegionLock {
 
   RegionLock(Environment environment, InodeId inode, RegionMemory memory, Role role) {
     this.lock = environment.newReadWriteLock();
-    this.role = role;
-    this.inode = inode;
+    this.fills = environment.newReadWriteLock();
+ this.role = role;
+ this.inode = inode;
     this.memory = memory;
   }
 
@@ -160,6 +168,53 @@ final class RegionLock {
     }
   }
 
+  /**
+   * As {@link #exclusiveToWrite}, for a fill. {@link #unlockFill} ends it.
+   *
+   * @param joinsOthers is asked under the lock: whether the fill can begin while others run
+   * @param prepareAlone runs otherwise, when they have ended
+   */
+  void exclusiveToFill(BooleanSupplier joinsOthers, Runnable prepareAlone) {
+    lockFill();
+    boolean joins = false;
+    try {
+      joins = !gone && memory.isLoaded() && !refusesWrites() && joinsOthers.getAsBoolean();
+    } finally {
+      if (!joins) {
+        unlockFill();
+      }
+    }
+    if (!joins) {
+      exclusiveToWrite();
+      try {
+        prepareAlone.run();
+        lockFill();
+      } finally {
+        unlockExclusive();
+      }
+    }
+  }
+
+  private void lockFill() {
+    fills.readLock().lock();
+    lock.writeLock().lock();
+  }
+
+  /** For a fill. The task must not use the set of pages, which other fills change meanwhile. */
+  void runUnlocked(Runnable task) {
+    lock.writeLock().unlock();
+    try {
+      task.run();
+    } finally {
+      lock.writeLock().lock();
+    }
+  }
+
+  void unlockFill() {
+    lock.writeLock().unlock();
+    fills.readLock().unlock();
+  }
+
   /** As {@link #sharedForSlot}, to change the slot. */
   void sharedToWriteSlot() {
     sharedForSlot();
@@ -211,7 +266,7 @@ final class RegionLock {
 
   /** As {@link #exclusiveForSlot}, but returns false if the region is gone. */
   public boolean exclusiveIfAlive() {
-    lock.writeLock().lock();
+ lockExclusive();
     if (gone) {
       unlockExclusive();
       return false;
@@ -219,8 +274,14 @@ final class RegionLock {
     return true;
   }
 
+  private void lockExclusive() {
+    fills.writeLock().lock();
+    lock.writeLock().lock();
+  }
+
   public void unlockExclusive() {
     lock.writeLock().unlock();
+    fills.writeLock().unlock();
   }
 
   /**
@@ -228,7 +289,7 @@ final class RegionLock {
    * before; the lock is held then too.
    */
   boolean exclusiveToEnd() {
-    lock.writeLock().lock();
+ lockExclusive();
     boolean first = !gone;
     gone = true;
     return first;

@@ -1,5 +1,7 @@
 package io.regionfs.store;
 
+import java.util.concurrent.Executor;
+import java.util.Objects;
 import io.regionfs.data.MappedBuffer;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
@@ -32,6 +34,11 @@ import org.jspecify.annotations.Nullable;
 final class RegionMemory {
   private static final int MADV_COLLAPSE = 25;
 
+  /** With less, copies through the mapping cost more than their running in parallel gains. */
+  private static final int PARALLEL_PROCESSORS = 8;
+
+  private static final int PARALLEL_BYTES = 128 << 10;
+
   /** Uses a part of one chunk. */
   @FunctionalInterface
   interface Part {
@@ -44,6 +51,9 @@ final class RegionMemory {
   private final MemoryBytes bytes = new MemoryBytes(this);
   private final ConcurrentMap<Integer, MappedChunk> mapped = new ConcurrentHashMap<>();
   private ExtentSet extents = new ExtentSet();
+  /** The pages that running fills are giving memory; null: there are none. */
+  private @Nullable ExtentSet claimed;
+
   private volatile long fileBytes;
 
   /** Once the file exists it is never made again, because its former bytes would read as zeros. */
@@ -294,17 +304,30 @@ final class RegionMemory {
    * @throws AllowanceNeeded if a quota may limit the region; nothing has changed then, too
    */
   void allocate(long offset, long end) {
-    allocate(gapsIn(offset, end), this::reserve);
+    allocate(offset, end, Runnable::run);
+  }
+
+  /**
+   * @param copier runs the slow part in this thread, perhaps by {@link RegionLock#runUnlocked}
+   */
+  void allocate(long offset, long end, Executor copier) {
+    allocate(gapsIn(offset, end), gaps -> reserve(gaps, copier));
+  }
+
+  /** Whether a running fill has one of the range's pages. */
+  boolean isClaimed(long offset, long end) {
+    return claimed != null && claimed.intersects(Pages.down(offset), Pages.up(end));
   }
 
   /**
    * As {@link #allocate}, for all ranges or none. Under a quota it is none, because the file's
    * other parts may need the room. So it is on a host that is nearly full, for other files.
    */
-  boolean tryAllocateAhead(ExtentSet ranges) {
+  boolean tryAllocateAhead(ExtentSet ranges, Executor copier) {
     long free = host.budget().limitBytes() - host.budget().usedBytes();
     if (ranges.bytes() == 0
         || ranges.bytes() > free / 4
+ || isClaimed(ranges.nextMember(0), ranges.end())
         || !host.allowances().allows(inode, Long.MAX_VALUE)) {
       return false;
     }
@@ -312,7 +335,7 @@ final class RegionMemory {
     ranges.forEach(
         0, Long.MAX_VALUE, (from, to) -> gapsIn(from, to).forEach(0, Long.MAX_VALUE, gaps::add));
     try {
-      allocate(gaps, this::reserve);
+      allocate(gaps, pages -> reserve(pages, copier));
       return true;
     } catch (FsException e) {
       if (e.errno() != Errno.ENOSPC) {
@@ -328,58 +351,79 @@ final class RegionMemory {
 
   /**
    * Stores into a range. Pages without memory need the exclusive lock and a source in memory, and
-   * fail as in {@link #allocate}. A system call fills them, which spares clearing and mapping them.
+   * fail as in {@link #allocate}.
+   *
+   * @param copier as for {@link #allocate}
    */
-  void write(long offset, long length, MemoryBytes.Source source) {
+  void write(long offset, long length, MemoryBytes.Source source, Executor copier) {
+    long end = offset + length;
     try {
-      store(offset, length, source);
+      if (extents.contains(offset, end)) {
+        copier.execute(() -> bytes.write(offset, length, source));
+      } else {
+        allocate(gapsIn(offset, end), gaps -> writeNew(gaps, new Write(offset, end, source), copier));
+      }
     } finally {
-      slot.tracker().add(offset, offset + length);
+      slot.tracker().add(offset, end);
     }
   }
 
-  private void store(long offset, long length, MemoryBytes.Source source) {
-    long end = offset + length;
-    if (extents.contains(offset, end)) {
-      bytes.write(offset, length, source);
-      return;
-    }
-    assert source.isInMemory();
-    long address = source.addressOrZero();
-    ExtentSet holes = extents.gaps(offset, end);
-    allocate(gapsIn(offset, end), gaps -> writeHoles(gaps, holes, address - offset));
-    holes
-        .gaps(offset, end)
-        .forEach(
-            offset,
-            end,
-            (from, to) -> bytes.write(from, to - from, new MemorySource(address + from - offset)));
-  }
+  private record Write(long offset, long end, MemoryBytes.Source source) {}
 
   /**
-   * @param pages those of the holes
-   * @param base the address that stands for offset 0
+   * A system call fills the pages, which spares clearing and mapping them. But it locks the whole
+   * file, so beside other fills a large host copies through the mapping.
    */
-  private void writeHoles(ExtentSet pages, ExtentSet holes, long base) {
+  private void writeNew(ExtentSet pages, Write write, Executor copier) {
+    assert write.source.isInMemory();
+    ExtentSet holes = extents.gaps(write.offset, write.end);
+    boolean alone = claimedBytes() == pages.bytes();
+    boolean maps =
+        !alone
+            && pages.bytes() >= PARALLEL_BYTES
+            && host.environment().processors() >= PARALLEL_PROCESSORS;
     int fd = host.files().open(inode, fileMade ? 0 : LibC.O_CREAT);
     try {
       fileMade = true;
-      countAhead(pages);
-      holes.forEach(
-          0,
-          Long.MAX_VALUE,
-          (from, to) -> BackingFiles.write(fd, inode, from, base + from, to - from));
-      if (pages.end() > fileBytes) {
-        long length = MappedChunk.endAround(pages.end() - 1);
-        BackingFiles.setLength(fd, inode, length);
-        fileBytes = length;
+      countAhead();
+      // A small file is extended last, or a tmpfs with huge=within_size would give it a huge page.
+      if (!alone || pages.end() > MappedChunk.BYTES) {
+        extendFile(fd, pages.end());
       }
+      copier.execute(() -> copy(write, maps && tryPopulate(pages) ? new ExtentSet() : holes, fd));
+      extendFile(fd, pages.end());
     } catch (FsException e) {
       BackingFiles.setLength(fd, inode, fileBytes);
       pages.forEach(0, Long.MAX_VALUE, (from, to) -> BackingFiles.punch(fd, inode, from, to));
       throw e;
     } finally {
       LibC.INSTANCE.close(fd);
+    }
+  }
+
+  /** The holes come first, because they can fail. */
+  private void copy(Write write, ExtentSet holes, int fd) {
+    long base = write.source.addressOrZero() - write.offset;
+    holes.forEach(
+        write.offset,
+        write.end,
+        (from, to) -> BackingFiles.write(fd, inode, from, base + from, to - from));
+    holes
+        .gaps(write.offset, write.end)
+        .forEach(
+            write.offset,
+            write.end,
+            (from, to) -> bytes.write(from, to - from, write.source.after(from - write.offset)));
+  }
+
+  /** Gives memory to claimed pages. If that fails, a write tells why, or needs no mapping. */
+  private boolean tryPopulate(ExtentSet pages) {
+    boolean[] all = {true};
+    try {
+      pages.forEach(0, Long.MAX_VALUE, (from, to) -> all[0] &= tryPopulate(from, to) == to);
+      return all[0];
+    } catch (FsException e) {
+      return false;
     }
   }
 
@@ -417,14 +461,14 @@ final class RegionMemory {
 
   /** Adds the filled pages to the set. */
   void endFill(long offset, long end) {
-    allocate(gapsIn(offset, end), this::countAhead);
+    allocate(gapsIn(offset, end), gaps -> countAhead());
   }
 
   private void allocate(ExtentSet gaps, Consumer<ExtentSet> giveMemory) {
     if (gaps.bytes() == 0) {
       return;
     }
-    long needed = extents.bytes() + gaps.bytes();
+    long needed = extents.bytes() + claimedBytes() + gaps.bytes();
     if (!host.allowances().allows(inode, needed)) {
       throw new AllowanceNeeded(needed);
     }
@@ -434,9 +478,8 @@ final class RegionMemory {
     if (!host.budget().tryReserve(gaps.bytes())) {
       throw noRoom();
     }
-    boolean done = false;
-    try {
-      giveMemory.accept(gaps);
+    claim(gaps);
+ boolean done = false; try { giveMemory.accept(gaps);
       gaps.forEach(0, Long.MAX_VALUE, extents::add);
       countedBytes = extents.bytes();
       if (countedBytes >= fillBytes) {
@@ -445,27 +488,50 @@ final class RegionMemory {
       changed();
       done = true;
     } finally {
+      endClaim(gaps);
       if (!done) {
-        slot.setAllocatedBytes(extents.bytes());
+        countAhead();
         host.budget().release(gaps.bytes());
       }
     }
+  }
+
+  private void claim(ExtentSet pages) {
+    ExtentSet all = claimed != null ? claimed : new ExtentSet();
+    long before = all.bytes();
+    pages.forEach(0, Long.MAX_VALUE, all::add);
+    claimed = all;
+    assert all.bytes() == before + pages.bytes() : "two fills have claimed one page";
+  }
+
+  private void endClaim(ExtentSet pages) {
+    ExtentSet all = Objects.requireNonNull(claimed);
+    pages.forEach(0, Long.MAX_VALUE, all::remove);
+    claimed = all.bytes() == 0 ? null : all;
+  }
+
+  private long claimedBytes() {
+    return claimed == null ? 0 : claimed.bytes();
   }
 
   /**
    * To be called when the file exists, and before it gets the memory. After a crash, the slot then
    * never says less than the file holds, and a slot with memory but no file means a loss.
    */
-  private void countAhead(ExtentSet gaps) {
-    slot.setAllocatedBytes(extents.bytes() + gaps.bytes());
+  private void countAhead() {
+    slot.setAllocatedBytes(extents.bytes() + claimedBytes());
   }
 
-  private void reserve(ExtentSet gaps) {
+  private void reserve(ExtentSet gaps, Executor copier) {
     extendFile(gaps.end());
-    countAhead(gaps);
+    countAhead();
     try {
-      host.files().reserve(inode, gaps);
-      gaps.forEach(0, Long.MAX_VALUE, (from, to) -> forParts(from, to, RegionMemory::populate));
+      copier.execute(
+          () -> {
+            host.files().reserve(inode, gaps);
+            gaps.forEach(
+                0, Long.MAX_VALUE, (from, to) -> forParts(from, to, RegionMemory::populate));
+          });
     } catch (FsException e) {
       gaps.forEach(0, Long.MAX_VALUE, (from, to) -> host.files().punch(inode, from, to));
       throw e;
@@ -481,6 +547,14 @@ final class RegionMemory {
       long length = MappedChunk.endAround(end - 1);
       host.files().setLength(inode, length, !fileMade);
       fileMade = true;
+      fileBytes = length;
+    }
+  }
+
+  private void extendFile(int fd, long end) {
+    if (end > fileBytes) {
+      long length = MappedChunk.endAround(end - 1);
+      BackingFiles.setLength(fd, inode, length);
       fileBytes = length;
     }
   }
@@ -501,7 +575,7 @@ final class RegionMemory {
 
   /**
    * Touches pages whose bytes the kernel may change at the same time, so this method must not store
-   * anything itself. The pages hold memory and lie within the file. Returns the offset up to which
+   * anything itself. The pages hold memory or are claimed, and lie within the file. Returns the offset up to which
    * it succeeded.
    */
   public long tryPopulate(long from, long to) {

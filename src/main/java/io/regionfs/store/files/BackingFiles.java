@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The sparse tmpfs files that hold the regions' bytes. Each region has one file, whose name is the
  * inode in hex. No descriptor is kept open, because a host may hold more regions than it may have
- * descriptors. Only the thread that holds a region's lock changes its file, except by {@link
- * #fill}.
+ * descriptors. Only the thread that holds a region's lock changes its file, except for fills of
+ * pages that nobody else touches.
  */
 public final class BackingFiles {
   private static final int NAME_DIGITS = 16;
