@@ -46,7 +46,7 @@ final class KeeperCalls {
 
   private Attributes attributes(InodeId inode) {
     CachedCopy known = cached.find(inode);
-    return known != null ? known.file() : context.host().metadata().attributes(inode);
+    return known != null ? known.file() : context.host().origins().attributesOf(inode);
   }
 
   /**

@@ -16,6 +16,12 @@ import org.jspecify.annotations.Nullable;
  * Fetches the small files that other hosts keep, each as a {@link LoosePiece}. An open file holds
  * its piece until as many bytes have been read as it has. The oldest pieces go first, because a
  * mapping may never read them. Safe for use by many threads.
+ *
+ * <p>The keeper loads a small file like any piece, by {@link Fetches#load}. Only the reader has
+ * this path, which saves round trips. The open must ask the keeper anyway, because only an open can
+ * go on to a new version, and that call brings the bytes. If nothing held them, each READ of the
+ * kernel would be a further call: up to eight for a file. A cached copy could hold them, but in a
+ * data set that exceeds this host's memory it would evict a file that this host keeps.
  */
 final class LoosePieces {
   /** Half of the memory for payloads, so that calls still find some. */

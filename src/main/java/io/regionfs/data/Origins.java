@@ -41,6 +41,9 @@ public interface Origins {
 
   Place placeOf(InodeId file);
 
+  /** The attributes of a file that another host asks for. Its neighbours then cost no calls. */
+  Attributes attributesOf(InodeId file);
+
   /** Whether one request to the cache's origin serves all reads up to {@link Range#until}. */
   boolean isBucket(InodeId cache);
 

@@ -1,5 +1,6 @@
 package io.regionfs.origin;
 
+import java.util.Set;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.regionfs.data.Origins;
@@ -35,6 +36,10 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
   /** With the longest link targets, so many entries fit into one call. */
   static final int BATCH = 100;
 
+  /** The inode is in no cache, or its path has been removed, replaced or closed. */
+  private static final Set<Errno> NOT_AT_PATH =
+      Set.of(Errno.ENODATA, Errno.ENOENT, Errno.ENOTDIR, Errno.EACCES);
+
   /** ENODATA if the directory is not the top of a cache. */
   public CacheRecord record() {
     try {
@@ -50,6 +55,28 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
       return OriginRecord.parseFrom(metadata.xattr(inode, bytes(Metadata.ORIGIN).toByteArray()));
     } catch (InvalidProtocolBufferException e) {
       throw new FsException(Errno.EIO, "the origin of inode " + inode + " is damaged", e);
+    }
+  }
+
+  /**
+   * The attributes of an inode that this host knows only by its number. A file of a cache is looked
+   * up by its path, as a program would. That costs the same call, but after a few lookups the
+   * client lists the directory, and so learns the attributes and places of the other files.
+   */
+  static Attributes attributesOf(MetadataClient metadata, InodeId inode) {
+    if (metadata.leasedNanos(inode) > 0) {
+      return metadata.attributes(inode);
+    }
+    try {
+      OriginRecord place = placeOf(metadata, inode);
+      Attributes named =
+          new CacheTree(metadata, new InodeId(place.getCache())).lookup(text(place.getPath()));
+      return named.inode().equals(inode) ? named : metadata.attributes(inode);
+    } catch (FsException e) {
+      if (!NOT_AT_PATH.contains(e.errno())) {
+        throw e;
+      }
+      return metadata.attributes(inode);
     }
   }
 

@@ -177,6 +177,11 @@ public final class OriginClient implements Origins, AutoCloseable {
   }
 
   @Override
+  public Attributes attributesOf(InodeId file) {
+    return CacheTree.attributesOf(metadata, file);
+  }
+
+  @Override
   public boolean isBucket(InodeId cache) {
     return whileCached(cache, () -> recordOf(cache).hasBucket());
   }

@@ -304,7 +304,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   }
 
   private Attributes fileWith(InodeId inode, OriginRead range) {
-    Attributes file = cached.attributes(inode);
+    Attributes file = CacheTree.attributesOf(cached, inode);
     if (!file.hasOrigin()
         || range.getOffset() < 0
         || range.getUntil() > file.size()
