@@ -57,7 +57,7 @@ record LoadedFiles(Members reader, Progress progress) {
     }
   }
 
-  void fill(ArchivedFile file, NewFile out) throws IOException {
+  private void fill(ArchivedFile file, NewFile out) throws IOException {
     long end = 0;
     for (Segment segment : file.segments()) {
       write(out, segment);

@@ -1,5 +1,7 @@
 package io.regionfs.archive;
 
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.concurrent.locks.ReadWriteLock;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
@@ -16,6 +18,8 @@ import java.util.function.LongSupplier;
  * <p>A file that is written by passthrough cannot move, so it gets ENOSPC when its home is full
  * although other hosts have room. Once it is closed and opened again, the node serves it and moves
  * it. The kernel tells the node of a close asynchronously, so this may take several attempts.
+ *
+ * <p>Many threads may write at once. The file is closed when they have ended.
  */
 final class NewFile implements AutoCloseable {
   private static final int MODE = 0600;
@@ -27,7 +31,11 @@ final class NewFile implements AutoCloseable {
 
   private final int directory;
   private final String name;
+  /** Writes share it. It is exclusive while the descriptor is replaced. */
+  private final ReadWriteLock lock = new ReentrantReadWriteLock();
+
   private int descriptor;
+  private int reopens;
 
   /** The name must be free. The caller closes the directory, after this. */
   NewFile(int directory, String name) throws SystemCallException {
@@ -61,15 +69,46 @@ final class NewFile implements AutoCloseable {
   @CanIgnoreReturnValue
   private long withRoom(LongSupplier call) throws IOException {
     for (int attempt = 0; ; attempt++) {
-      long result = call.getAsLong();
-      if (result >= 0) {
-        return result;
+      SystemCallException failure;
+      int reopensBefore;
+      lock.readLock().lock();
+      try {
+        long result = call.getAsLong();
+        if (result >= 0) {
+          return result;
+        }
+        failure = FilesAt.failure();
+        reopensBefore = reopens;
+      } finally {
+        lock.readLock().unlock();
       }
-      SystemCallException failure = FilesAt.failure();
       if (failure.errno() != Errno.ENOSPC.code()
           || attempt == PAUSES_MILLIS.length
-          || !reopen(PAUSES_MILLIS[attempt])) {
+          || !reopenOnce(reopensBefore, PAUSES_MILLIS[attempt])) {
         throw failure;
+      }
+    }
+  }
+
+  /** As {@link #reopen}, unless another thread has done that meanwhile. */
+  private boolean reopenOnce(int reopensBefore, long pauseMillis) throws IOException {
+    lock.writeLock().lock();
+    boolean isOpen = false;
+    try {
+      if (reopens == reopensBefore) {
+        reopens++;
+        isOpen = reopen(pauseMillis);
+      } else {
+        isOpen = descriptor != CLOSED;
+      }
+      return isOpen;
+    } finally {
+      try {
+        if (!isOpen) {
+          close(); // no other thread may write to what has the name now
+        }
+      } finally {
+        lock.writeLock().unlock();
       }
     }
   }

@@ -1,5 +1,7 @@
 package io.regionfs.bucket;
 
+import io.regionfs.threads.ParallelRanges;
+import java.util.Comparator;
 import io.regionfs.bucket.BucketException.Kind;
 import java.io.IOException;
 import java.time.Duration;
@@ -15,7 +17,7 @@ import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.CreateMultipartUploadResponse;
 import software.amazon.awssdk.services.s3.model.UploadPartResponse;
 
-/** Writes one object. The calling thread reads its parts, and others send them. */
+/** Writes one object. Its parts are read as {@link ParallelRanges}, and other threads send them. */
 record ObjectUpload(Bucket bucket, String key, PartBuffers buffers, ExecutorService threads) {
   /** The limit of S3. */
   private static final int MOST_PARTS = 10_000;
@@ -62,26 +64,49 @@ record ObjectUpload(Bucket bucket, String key, PartBuffers buffers, ExecutorServ
   private List<CompletedPart> sendParts(String id, long size, Bucket.Source source)
       throws IOException {
     long partBytes = Math.max(PartBuffers.PART_BYTES, size / MOST_PARTS + 1);
-    List<CompletedPart> stored = new ArrayList<>();
-    Queue<Future<CompletedPart>> underWay = new ArrayDeque<>();
-    for (long position = 0; position < size; position += partBytes) {
-      int number = (int) (position / partBytes) + 1;
-      PartBuffers.Part part = buffers.take(Math.toIntExact(Math.min(partBytes, size - position)));
-      try {
-        while (!underWay.isEmpty() && underWay.element().isDone()) {
-          stored.add(Requests.resultOf(underWay.remove()));
-        }
-        source.read(part.bytes(), position);
-        underWay.add(threads.submit(() -> sendPart(id, number, part)));
-      } catch (IOException | RuntimeException e) {
-        part.close();
-        throw e;
+    SentParts sent = new SentParts();
+    ParallelRanges.forEach(
+        0,
+        size,
+        source.needsOrder() ? ParallelRanges.UNDIVIDED : partBytes,
+        (from, to) -> {
+          for (long at = from; at < to; at += partBytes) {
+            int number = (int) (at / partBytes) + 1;
+            PartBuffers.Part part = buffers.take(Math.toIntExact(Math.min(partBytes, to - at)));
+            try {
+              sent.collectEnded();
+              source.read(part.bytes(), at);
+              sent.add(threads.submit(() -> sendPart(id, number, part)));
+            } catch (IOException | RuntimeException e) {
+              part.close();
+              throw e;
+            }
+          }
+        });
+    return sent.awaitAll();
+  }
+
+  private static final class SentParts {
+    private final List<CompletedPart> stored = new ArrayList<>();
+    private final Queue<Future<CompletedPart>> underWay = new ArrayDeque<>();
+
+    synchronized void add(Future<CompletedPart> part) {
+      underWay.add(part);
+    }
+
+    /** Throws the failure of a part, so that no further ones are sent. */
+    synchronized void collectEnded() throws IOException {
+      while (!underWay.isEmpty() && underWay.element().isDone()) {
+        stored.add(Requests.resultOf(underWay.remove()));
       }
     }
-    for (Future<CompletedPart> part : underWay) {
-      stored.add(Requests.resultOf(part));
+
+    synchronized List<CompletedPart> awaitAll() throws IOException {
+      while (!underWay.isEmpty()) {
+        stored.add(Requests.resultOf(underWay.remove()));
+      }
+      return stored.stream().sorted(Comparator.comparing(CompletedPart::partNumber)).toList();
     }
-    return stored;
   }
 
   private CompletedPart sendPart(String id, int number, PartBuffers.Part part) throws IOException {

@@ -88,7 +88,19 @@ public final class BucketTarget implements Target {
 
   @Override
   public void write(String key, long size, Source source) throws IOException {
-    bucket.upload(key, size, (into, position) -> source.fill(into));
+    bucket.upload(key, size, new Parts(source));
+  }
+
+  private record Parts(Source source) implements Bucket.Source {
+    @Override
+    public void read(ByteBuffer into, long position) throws IOException {
+      source.fill(into, position);
+    }
+
+    @Override
+    public boolean needsOrder() {
+      return source.needsOrder();
+    }
   }
 
   @Override

@@ -168,9 +168,7 @@ public final class Copier implements AutoCloseable {
           entry -> {
             Reservation empty =
                 new Reservation(entry.file(), inodes.getOrDefault(entry.name(), 0L));
-            try (GenerationReader reader = GenerationReader.at(stored, entry)) {
-              empty.fill(root, reader, progress);
-            }
+            empty.fill(root, new StoredFile(stored, entry), progress);
             done.put(entry.name(), entry.digest());
           });
     }
@@ -216,12 +214,11 @@ public final class Copier implements AutoCloseable {
         target.write(
             key,
             file.size(),
-            into -> {
-              if (cancelled) {
+            (into, offset) -> { if (cancelled) {
                 throw new InterruptedIOException("the order was withdrawn");
               }
               progress.bytes(into.remaining());
-              reader.fill(into);
+              reader.fill(into, offset);
             });
         reader.finish();
         done.put(file.name(), file.digest().orElseThrow());

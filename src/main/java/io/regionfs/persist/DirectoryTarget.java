@@ -1,5 +1,6 @@
 package io.regionfs.persist;
 
+import io.regionfs.threads.ParallelRanges;
 import io.regionfs.archive.Audience;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.DropBehind;
@@ -149,8 +150,42 @@ public final class DirectoryTarget implements Target {
   }
 
   @Override
+  public Stored openRanges(String key) throws IOException {
+    Path file = top.resolve(key);
+    try {
+      return OpenFile.of(file);
+    } catch (NoSuchFileException e) {
+      revalidate(file.resolveSibling(""));
+      return OpenFile.of(file);
+    }
+  }
+
+  private record OpenFile(FileChannel in, DropBehind pages) implements Stored {
+    static OpenFile of(Path file) throws IOException {
+      return new OpenFile(
+          FileChannel.open(file, LinkOption.NOFOLLOW_LINKS),
+          new DropBehind(file, (long) ParallelRanges.MOST_THREADS * ParallelRanges.BYTES));
+    }
+
+    @Override
+    public void fill(ByteBuffer into, long offset) throws IOException {
+      long at = offset;
+      for (int read; into.hasRemaining() && (read = in.read(into, at)) >= 0; ) {
+        at += read;
+      }
+      pages.onPassed(at - offset);
+    }
+
+    @Override
+    public void close() throws IOException {
+      try (pages) {
+        in.close();
+      }
+    }
+  }
+
+  @Override
   public void write(String key, long size, Source source) throws IOException {
-    ByteBuffer buffer = BUFFER.get();
     Path file = top.resolve(key);
     makeParent(file);
     try (DropBehind pages = new DropBehind(file);
@@ -159,14 +194,21 @@ public final class DirectoryTarget implements Target {
                 file,
                 Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
                 TargetModes.PRIVATE_FILE)) {
-      for (long at = 0; at < size; at += BUFFER_BYTES) {
-        source.fill(buffer.clear().limit((int) Math.min(BUFFER_BYTES, size - at)));
-        boolean isHole = buffer.flip().equals(ZEROS) && at + BUFFER_BYTES < size;
-        while (!isHole && buffer.hasRemaining()) {
-          out.write(buffer, at + buffer.position());
-        }
-        pages.onPassed(buffer.limit());
-      }
+      ParallelRanges.forEach(
+          0,
+          size,
+          source.needsOrder() ? ParallelRanges.UNDIVIDED : ParallelRanges.BYTES,
+          (from, to) -> {
+            ByteBuffer buffer = BUFFER.get();
+            for (long at = from; at < to; at += BUFFER_BYTES) {
+              source.fill(buffer.clear().limit((int) Math.min(BUFFER_BYTES, to - at)), at);
+              boolean isHole = buffer.flip().equals(ZEROS) && at + BUFFER_BYTES < size;
+              while (!isHole && buffer.hasRemaining()) {
+                out.write(buffer, at + buffer.position());
+              }
+              pages.onPassed(buffer.limit());
+            }
+          });
       out.force(true);
     }
   }
@@ -243,12 +285,11 @@ public final class DirectoryTarget implements Target {
   @Override
   public boolean create(String key, byte[] content, Audience source) throws IOException {
     String unfinished = key + ".regionfs-" + Keys.random();
-    ByteBuffer bytes = ByteBuffer.wrap(content);
     try {
       write(
           unfinished,
           content.length,
-          into -> into.put(bytes.limit(bytes.position() + into.remaining())));
+          (into, offset) -> into.put(content, (int) offset, into.remaining()));
       setAccess(unfinished, source);
       flush();
       String from = NativeText.of(top.resolve(unfinished));

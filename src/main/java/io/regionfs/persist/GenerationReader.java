@@ -57,13 +57,6 @@ final class GenerationReader implements Members, Closeable {
     this.skipped = skipped;
   }
 
-  /** A reader whose current member is this file. */
-  static GenerationReader at(StoredBytes stored, Manifest.Entry entry) {
-    GenerationReader reader = new GenerationReader(stored, List.of(entry), any -> true);
-    reader.index = 0;
-    return reader;
-  }
-
   /** Directories, files as they were written, links: a load that ends early has no early marker. */
   static List<Manifest.Entry> inLoadOrder(Manifest manifest) {
     Comparator<ArchivedFile> written =

@@ -1,5 +1,6 @@
 package io.regionfs.persist;
 
+import java.nio.ByteBuffer;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.regionfs.archive.ArchivedFile;
@@ -299,16 +300,23 @@ final class Pass {
 
   private void send(Item item, Progress sent) throws IOException {
     HeldFile.Reader reader = item.file().reader();
-    target.write(
-        item.ownKey,
-        item.file().size(),
-        into -> {
-          sent.bytes(into.remaining());
-          reader.fill(into);
-        });
+    target.write(item.ownKey, item.file().size(), new Sending(reader, sent));
     finish(item, reader);
     item.key = item.ownKey;
     sent.file(true);
+  }
+
+  private record Sending(HeldFile.Reader reader, Progress sent) implements Target.Source {
+    @Override
+    public void fill(ByteBuffer into, long offset) throws IOException {
+      sent.bytes(into.remaining());
+      reader.fill(into, offset);
+    }
+
+    @Override
+    public boolean needsOrder() {
+      return reader.needsOrder();
+    }
   }
 
   private static void finish(Item item, HeldFile.Reader reader) throws IOException {

@@ -132,8 +132,7 @@ final class SpreadLoad {
         reserved,
         file -> {
           Progress own = progress.part();
-          try (GenerationReader reader = GenerationReader.at(stored, file.entry)) {
-            file.empty.fill(root, reader, own);
+          try { file.empty.fill(root, new StoredFile(stored, file.entry), own);
           } catch (IOException e) {
             progress.bytes(-own.bytes());
             if (BucketTarget.isOutage(e) || e instanceof InterruptedIOException) {

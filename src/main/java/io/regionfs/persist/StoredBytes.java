@@ -41,11 +41,23 @@ final class StoredBytes {
     this.cancelled = cancelled;
   }
 
+  private interface Opener<T> {
+    T open(String key) throws IOException;
+  }
+
   InputStream open(Manifest.Entry entry) throws IOException {
+    return open(entry, target::open);
+  }
+
+  Target.Stored openRanges(Manifest.Entry entry) throws IOException {
+    return open(entry, target::openRanges);
+  }
+
+  private <T> T open(Manifest.Entry entry, Opener<T> opener) throws IOException {
     Set<String> tried = new HashSet<>();
     for (String key = entry.key(); tried.add(key); key = otherKey(entry, tried)) {
       try {
-        return target.open(key);
+        return opener.open(key);
       } catch (NoSuchFileException e) {
         missingKeys.add(key);
         requireWanted();

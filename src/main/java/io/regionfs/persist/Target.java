@@ -18,10 +18,18 @@ import java.util.regex.Pattern;
  * knows. Safe for use by many threads and processes.
  */
 public interface Target extends Closeable {
-  /** Gives the bytes of a file, in order. */
+  /** Gives the bytes of a file. Each is asked for once, by many threads at a time. */
   interface Source {
-    void fill(ByteBuffer into) throws IOException;
+    void fill(ByteBuffer into, long offset) throws IOException;
+
+    /** If so, one thread asks for all bytes, in their order. */
+    default boolean needsOrder() {
+      return false;
+    }
   }
+
+  /** A stored file that is open. As a source, it leaves room in the buffer if the file ends. */
+  interface Stored extends Source, Closeable {}
 
   /** Java gives no errno, and each S3 server has its own code. */
   static boolean isFull(IOException failure) {
@@ -51,6 +59,11 @@ public interface Target extends Closeable {
    * @throws NoSuchFileException if there is no such key
    */
   InputStream open(String key) throws IOException;
+
+  /** As {@link #open}, for a file whose ranges are to be read in parallel if that helps. */
+  default Stored openRanges(String key) throws IOException {
+    return new StoredStream(open(key));
+  }
 
   /** Empty if there is no such key. */
   default Optional<byte[]> read(String key) throws IOException {

@@ -1,5 +1,7 @@
 package io.regionfs.posix;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.concurrent.atomic.AtomicLong;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -10,7 +12,7 @@ import java.nio.file.Path;
 /**
  * Takes a file that is read or written once, from its start, out of the page cache again. The
  * kernel starts to write dirty pages back, and drops them at a later step. This is only advice, so
- * nothing fails. Source: posix_fadvise(2). For one thread at a time.
+ * nothing fails. Source: posix_fadvise(2). Many threads may pass bytes at once.
  */
 public final class DropBehind implements AutoCloseable {
   private static final int POSIX_FADV_DONTNEED = 4;
@@ -25,12 +27,23 @@ public final class DropBehind implements AutoCloseable {
   private static final long LEAST_BYTES = 256 << 10;
 
   private final Path file;
+  private final long lagBytes;
+  private final AtomicLong passed = new AtomicLong();
+
+  @GuardedBy("this")
   private int descriptor = -1;
-  private long passed;
 
   /** The file need not exist yet. A writer syncs it before it closes this object. */
   public DropBehind(Path file) {
+    this(file, 0);
+  }
+
+  /**
+   * @param lagBytes so far behind the passed bytes, other threads may still be reading
+   */
+  public DropBehind(Path file, long lagBytes) {
     this.file = file;
+    this.lagBytes = lagBytes;
   }
 
   /** As {@link Files#newInputStream}, without following a link. */
@@ -55,33 +68,36 @@ public final class DropBehind implements AutoCloseable {
 
   /** So many further bytes have been read or written. */
   public void onPassed(long bytes) {
-    long steps = passed / STEP_BYTES;
-    passed += bytes;
-    if (passed / STEP_BYTES > steps) {
-      long from = Math.max(0, passed - WINDOW_BYTES);
-      drop(from, passed - from);
+    long end = passed.addAndGet(bytes) - lagBytes;
+    if (end > 0 && end / STEP_BYTES > (end - bytes) / STEP_BYTES) {
+      long from = Math.max(0, end - WINDOW_BYTES);
+      drop(from, end - from);
     }
   }
 
   /** A length of 0 reaches to the end of the file. */
   private void drop(long offset, long length) {
-    if (descriptor < 0) {
-      descriptor = LibC.INSTANCE.open(file.toString(), FLAGS, 0);
-    }
-    if (descriptor >= 0) {
-      int unused = LibC.INSTANCE.posix_fadvise(descriptor, offset, length, POSIX_FADV_DONTNEED);
+    int open = descriptor();
+    if (open >= 0) {
+      int unused = LibC.INSTANCE.posix_fadvise(open, offset, length, POSIX_FADV_DONTNEED);
     }
   }
 
+  private synchronized int descriptor() {
+    if (descriptor < 0) {
+      descriptor = LibC.INSTANCE.open(file.toString(), FLAGS, 0);
+    }
+    return descriptor;
+  }
+
   @Override
-  public void close() {
-    if (passed >= LEAST_BYTES) {
+  public synchronized void close() {
+    if (passed.getAndSet(0) >= LEAST_BYTES) {
       drop(0, 0);
     }
     if (descriptor >= 0) {
       LibC.INSTANCE.close(descriptor);
     }
     descriptor = -1;
-    passed = 0;
   }
 }

@@ -30,7 +30,7 @@ final class HeapTarget implements Target {
   @Override
   public void write(String key, long size, Source source) throws IOException {
     byte[] bytes = new byte[Math.toIntExact(size)];
-    source.fill(ByteBuffer.wrap(bytes));
+    source.fill(ByteBuffer.wrap(bytes), 0);
     contents.put(key, bytes);
   }
 

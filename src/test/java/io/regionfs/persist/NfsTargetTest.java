@@ -86,6 +86,11 @@ class NfsTargetTest extends TargetContract {
     }
 
     @Override
+    public Stored openRanges(String key) throws IOException {
+      return reader.openRanges(key);
+    }
+
+    @Override
     public void write(String key, long size, Source source) throws IOException {
       writer.write(key, size, source);
     }

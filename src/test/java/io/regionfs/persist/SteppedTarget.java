@@ -41,14 +41,19 @@ record SteppedTarget(Target real, Step step) implements Target {
   }
 
   @Override
+  public Stored openRanges(String key) throws IOException {
+    return real.openRanges(key);
+  }
+
+  @Override
   public void write(String key, long size, Source source) throws IOException {
     at("before write " + key);
     real.write(
         key,
         size,
-        into -> {
+        (into, offset) -> {
           at("within write " + key);
-          source.fill(into);
+          source.fill(into, offset);
         });
     at("after write " + key);
   }

@@ -1,5 +1,8 @@
 package io.regionfs.archive.snapshot;
 
+import io.regionfs.model.ExtentSet;
+import io.regionfs.archive.RangeChecksums;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.archive.Checksum;
 import io.regionfs.archive.Segment;
 import java.nio.ByteBuffer;
@@ -13,36 +16,41 @@ import java.util.List;
  * @param segments where the file is not a hole
  */
 public record Digest(long checksum, List<Segment> segments) {
-  /** Takes the bytes of a file in order. For one thread at a time. */
+  /** Takes the bytes of a file in any order, each once. Safe for use by many threads. */
   static final class Builder {
     /** Holes are noted in blocks of this length. */
     private static final int BLOCK_BYTES = 64 << 10;
 
     private static final ByteBuffer ZEROS = ByteBuffer.allocate(BLOCK_BYTES);
 
-    private final Checksum checksum = new Checksum();
+    private final RangeChecksums checksum = new RangeChecksums();
+
+    @GuardedBy("this")
     private final BitSet blocksWithData = new BitSet();
-    private long size;
 
     /** Adds the bytes from the buffer's start to its limit. */
-    void add(ByteBuffer bytes) {
-      checksum.add(bytes);
+    void add(ByteBuffer bytes, long offset) {
+      checksum.add(bytes, offset);
       for (int at = 0; at < bytes.limit(); ) {
-        int length = (int) Math.min(bytes.limit() - at, BLOCK_BYTES - size % BLOCK_BYTES);
+        int length = (int) Math.min(bytes.limit() - at, BLOCK_BYTES - (offset + at) % BLOCK_BYTES);
         if (bytes.slice(at, length).mismatch(ZEROS.slice(0, length)) >= 0) {
-          blocksWithData.set((int) (size / BLOCK_BYTES));
+          onData(offset + at);
         }
         at += length;
-        size += length;
       }
     }
 
-    long size() {
-      return size;
+    private synchronized void onData(long offset) {
+      blocksWithData.set((int) (offset / BLOCK_BYTES));
+    }
+
+    ExtentSet missing(long size) {
+      return checksum.missing(size);
     }
 
     /** Zeros count as holes only in a file that takes less memory than it has bytes. */
-    Digest build(long allocatedBytes) {
+    synchronized Digest build(long allocatedBytes) {
+      long size = checksum.size();
       if (size > 0 && allocatedBytes >= size) {
         return new Digest(checksum.value(), List.of(new Segment(0, size)));
       }

@@ -1,5 +1,9 @@
 package io.regionfs.archive.snapshot;
 
+import io.regionfs.threads.ParallelRanges;
+import io.regionfs.model.ExtentSet;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.concurrent.locks.ReadWriteLock;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.FileChangedException;
@@ -16,7 +20,7 @@ import java.util.Optional;
 /**
  * A file of a {@link TreeSnapshot}. A descriptor outlasts renames and removals, but freezes no
  * bytes. So a subclass proves that the bytes which were read are those of the snapshot. For one
- * thread at a time, except for the methods that lock the descriptor.
+ * thread at a time, except for {@link Reader#fill} and the methods that lock the descriptor.
  */
 public abstract sealed class HeldFile implements AutoCloseable
     permits SampledFile, TornFile, VersionedFile {
@@ -28,6 +32,9 @@ public abstract sealed class HeldFile implements AutoCloseable
 
   @GuardedBy("this")
   private SavedFile file;
+
+  /** Uses of the descriptor share it. It comes before the monitor. */
+  private final ReadWriteLock closing = new ReentrantReadWriteLock();
 
   @GuardedBy("this")
   private boolean hasGivenWay;
@@ -78,7 +85,16 @@ public abstract sealed class HeldFile implements AutoCloseable
   }
 
   /** Opens the file by its name if there is no descriptor. */
-  final synchronized <T> T use(Use<T> use) throws IOException {
+  final <T> T use(Use<T> use) throws IOException {
+    closing.readLock().lock();
+    try {
+      return use.of(opened());
+    } finally {
+      closing.readLock().unlock();
+    }
+  }
+
+  private synchronized SavedFile opened() throws IOException {
     if (!isOpen()) {
       try {
         file = file.reopened(root);
@@ -87,11 +103,7 @@ public abstract sealed class HeldFile implements AutoCloseable
         throw gone();
       }
       if (!isSameInode(FilesAt.stat(file.descriptor(), ""))) {
-        close();
-        throw gone();
-      }
-    }
-    return use.of(file);
+        file = file.closed(); throw gone(); } } return file;
   }
 
   private synchronized FileChangedException gone() {
@@ -113,9 +125,9 @@ public abstract sealed class HeldFile implements AutoCloseable
     }
   }
 
-  final synchronized void giveWay() {
-    hasGivenWay = true;
-    close();
+  final void giveWay() {
+ synchronized (this) { hasGivenWay = true; }
+ close();
   }
 
   final boolean isSameInode(FileStat other) {
@@ -156,35 +168,50 @@ public abstract sealed class HeldFile implements AutoCloseable
     return new Reader();
   }
 
-  /** Reads the file from its start. The bytes count only once {@link #finish} has returned. */
+  /** Reads each byte of the file once. The bytes count only once {@link #finish} has returned. */
   public final class Reader {
     private final Digest.Builder seen = new Digest.Builder();
 
     private Reader() {}
 
-    /** Fills the buffer, which must not reach beyond {@link #size}. */
-    public void fill(ByteBuffer into) throws IOException {
+    /**
+     * Whether ranges must be read in their order. A file that is changing may count its records at
+     * its start, and then has them all if that count is read first.
+     */
+    public boolean needsOrder() {
+      return HeldFile.this instanceof TornFile;
+    }
+
+    /** Fills the buffer, which must not reach beyond {@link #size}. For many threads at once. */
+    public void fill(ByteBuffer into, long offset) throws IOException {
       try {
-        add(into);
+        add(into, offset);
       } catch (SystemCallException e) {
         throw TreeSnapshot.unreadable(name(), e);
       }
     }
 
-    private void add(ByteBuffer into) throws IOException {
+    private void add(ByteBuffer into, long offset) throws IOException {
       ByteBuffer filled = into.slice();
-      read(into, seen.size());
-      seen.add(filled);
+      read(into, offset);
+      seen.add(filled, offset);
+    }
+
+    private void addRange(long from, long to) throws IOException {
+      ByteBuffer buffer = BUFFER.get();
+      for (long at = from; at < to; at += buffer.capacity()) {
+        add(buffer.clear().limit((int) Math.min(buffer.capacity(), to - at)), at);
+      }
     }
 
     boolean isAtEnd() {
-      return seen.size() == size();
+      return seen.missing(size()).bytes() == 0;
     }
 
     Digest readRest() throws IOException {
-      while (seen.size() < size()) {
-        ByteBuffer buffer = BUFFER.get();
-        add(buffer.clear().limit((int) Math.min(buffer.capacity(), size() - seen.size())));
+      ExtentSet left = seen.missing(size());
+      for (long at = left.nextMember(0); at >= 0; at = left.nextMember(left.nextGap(at))) {
+        ParallelRanges.forEach(at, left.nextGap(at), ParallelRanges.BYTES, this::addRange);
       }
       return seen.build(stat().allocatedBytes());
     }
@@ -205,7 +232,14 @@ public abstract sealed class HeldFile implements AutoCloseable
 
   /** Frees the memory of a file that has been removed. A later read opens the file again. */
   @Override
-  public synchronized void close() {
-    file = file.closed();
+  public void close() {
+    closing.writeLock().lock();
+    try {
+      synchronized (this) {
+        file = file.closed();
+      }
+    } finally {
+      closing.writeLock().unlock();
+    }
   }
 }

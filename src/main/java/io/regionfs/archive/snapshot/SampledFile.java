@@ -163,7 +163,7 @@ public final class SampledFile extends HeldFile {
   }
 
   @Override
-  public synchronized void close() {
+  public void close() {
     policy.releaseHeap(reservedBytes.getAndSet(0));
     super.close();
   }

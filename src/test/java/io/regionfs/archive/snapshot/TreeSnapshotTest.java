@@ -114,7 +114,7 @@ class TreeSnapshotTest {
         if (file != null) {
           ByteBuffer bytes = ByteBuffer.allocate((int) file.size());
           HeldFile.Reader reader = file.reader();
-          reader.fill(bytes);
+          reader.fill(bytes, 0);
           reader.finish();
           found.put(file.name(), new String(bytes.array(), UTF_8));
         }
