@@ -31,7 +31,7 @@ import software.amazon.awssdk.services.s3.model.PutObjectResponse;
 public final class Bucket implements ReadableBucket {
   private static final long SLOW_NANOS = Duration.ofSeconds(1).toNanos();
   private static final int PAGE_KEYS = 1000;
-  private static final int TRANSFER_THREADS = 64;
+  private static final int TRANSFER_THREADS = 128;
 
   private final BucketAddress address;
   private final Requests requests;
@@ -51,11 +51,13 @@ public final class Bucket implements ReadableBucket {
   /** The bytes of an upload. */
   @FunctionalInterface
   public interface Source {
-    /**
-     * Fills a direct buffer from 0 to its limit. The uploading thread calls it for each part in
-     * turn.
-     */
+    /** Fills a direct buffer from 0 to its limit. Several threads call it, once for each part. */
     void read(ByteBuffer into, long position) throws IOException;
+
+    /** If so, the uploading thread reads all parts, in their order. */
+    default boolean needsOrder() {
+      return false;
+    }
   }
 
   /** Makes no request yet. */
@@ -63,7 +65,7 @@ public final class Bucket implements ReadableBucket {
     this.address = address;
     this.requests = new Requests(address, endpoint, keys);
     this.transfers = DaemonThreads.pool(TRANSFER_THREADS, "bucket-transfer");
-    this.buffers = new PartBuffers();
+    this.buffers = PartBuffers.ofProcess();
     this.ahead = RangesAhead.ofProcess();
     this.patience = Patience.USUAL;
   }

@@ -44,7 +44,7 @@ final class RangesAhead {
         RangesAhead::spareBytesOfProcess);
   }
 
-  private static long spareBytesOfProcess() {
+  static long spareBytesOfProcess() {
     try {
       return SpareMemory.ofProcess(Path.of("/")).bytes();
     } catch (IOException unknown) {
@@ -64,8 +64,11 @@ final class RangesAhead {
 
   @GuardedBy("this")
   private boolean mayGrow() {
-    return lentBytes + REQUEST_BYTES <= Runtime.getRuntime().maxMemory() / HEAP_FRACTION
-        && spareBytes.getAsLong() >= REQUEST_BYTES;
+    return isWithinHeapShare(lentBytes + REQUEST_BYTES) && spareBytes.getAsLong() >= REQUEST_BYTES;
+  }
+
+  static boolean isWithinHeapShare(long bytes) {
+    return bytes <= Runtime.getRuntime().maxMemory() / HEAP_FRACTION;
   }
 
   /** Bytes count when they are used, so that the window of a slow consumer stays small. */

@@ -190,8 +190,8 @@ final class Fetch {
   /** Fetches a batch that is claimed. Returns the failure, if there is one. */
   @CanIgnoreReturnValue
   private @Nullable Throwable fetch(int first, int end, Flight flight) {
-    queue.resize(flight, end - first);
     long until = Math.min(copy.file().size(), startOf(end));
+ queue.resize(flight, end > first ? until - startOf(first) : 0);
     AtomicBoolean atLast = new AtomicBoolean();
     Throwable failure = null;
     for (int piece = first; piece < end; piece++) {

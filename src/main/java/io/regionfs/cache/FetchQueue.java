@@ -1,5 +1,6 @@
 package io.regionfs.cache;
 
+import io.regionfs.data.Origins;
 import static io.regionfs.cache.copies.CachedCopy.PIECE_BYTES;
 import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
@@ -19,7 +20,7 @@ import java.util.function.IntSupplier;
  * hang. Safe for use by many threads; its monitor comes after that of a {@link Fetch}.
  */
 final class FetchQueue {
-  /** A directory may take 100 ms to answer. */
+  /** A directory may take 100 ms to answer, so its window begins with so many pieces. */
   static final int ORIGIN_STREAMS = 16;
 
   /** So that a piece is on the wire while others are asked for and stored. */
@@ -53,12 +54,20 @@ final class FetchQueue {
 
   static FetchQueue ofCache(Environment environment, boolean bucket) {
     int processors = environment.processors();
-    Workers own = new Workers(environment, "cache-load", Math.max(processors, 2 * ORIGIN_STREAMS));
-    FlightWindow window = FlightWindow.ofHost(processors, environment::nanos);
-    return bucket
-        ? new FetchQueue(
-            own, window, REQUEST_BYTES / PIECE_BYTES, () -> (int) (window.bytes() / REQUEST_BYTES))
-        : new FetchQueue(own, FlightWindow.unlimited(), 1, () -> ORIGIN_STREAMS);
+    int mostPieces = Origins.mostReadsAtOnce(processors);
+    int batchPieces = bucket ? REQUEST_BYTES / PIECE_BYTES : 1;
+    FlightWindow window =
+        bucket
+            ? FlightWindow.ofHost(processors, environment::nanos)
+            : FlightWindow.between(
+                (long) ORIGIN_STREAMS * PIECE_BYTES,
+                (long) mostPieces * PIECE_BYTES,
+                environment::nanos);
+    return new FetchQueue(
+        new Workers(environment, "cache-load", mostPieces),
+        window,
+        batchPieces,
+        () -> (int) (window.bytes() / PIECE_BYTES / batchPieces));
   }
 
   Workers threads() {
@@ -86,7 +95,8 @@ final class FetchQueue {
 
   /** So much of a file may await its fetch, so that no stream runs dry. */
   long mostBytesAhead() {
-    return (long) streams() * Math.max(4, 2 * batchPieces) * PIECE_BYTES;
+    int atOnce = streams();
+    return (long) Math.max(4 * Math.min(atOnce, ORIGIN_STREAMS), 2 * atOnce * batchPieces) * PIECE_BYTES;
   }
 
   /** The task gets room for a whole batch. It is dropped if this node is leaving. */
@@ -104,9 +114,8 @@ final class FetchQueue {
     window.onArrived(bytes);
   }
 
-  /** The task needs only so many pieces of room. */
-  void resize(Flight flight, int pieces) {
-    flight.resize((long) pieces * PIECE_BYTES);
+  /** The task needs only so much room. */
+ void resize(Flight flight, long bytes) { flight.resize(bytes);
     dispatch();
   }
 

@@ -39,6 +39,11 @@ public interface Origins {
       boolean keepersByPath,
       FileIdentity identity) {}
 
+  /** Of one cache, by one host. An origin's latency is hidden only by many requests at once. */
+  static int mostReadsAtOnce(int processors) {
+    return Math.max(32, Math.min(256, 4 * processors));
+  }
+
   Place placeOf(InodeId file);
 
   /** The attributes of a file that another host asks for. Its neighbours then cost no calls. */

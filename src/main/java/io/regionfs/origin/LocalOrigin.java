@@ -1,5 +1,6 @@
 package io.regionfs.origin;
 
+import io.regionfs.data.Origins;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.ReadSink;
 import io.regionfs.model.Attributes;
@@ -55,7 +56,7 @@ final class LocalOrigin implements AutoCloseable {
   LocalOrigin(Environment environment, CacheTree tree, Function<CacheRecord, Origin> origins) {
     this.environment = environment;
     this.calls =
-        new Workers(environment, "origin-read", Math.max(THREADS, 2 * environment.processors()));
+        new Workers(environment, "origin-read", Origins.mostReadsAtOnce(environment.processors()));
     this.imports = new Workers(environment, "origin-import", THREADS);
     this.tree = tree;
     this.origins = origins;

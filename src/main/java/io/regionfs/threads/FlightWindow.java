@@ -5,7 +5,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * How many bytes may be requested ahead from a distant server. The window grows while the rate
+ * How many bytes may be under way to or from a distant server. The window grows while the rate
  * does: a request that has seen a new best rate sets it to a multiple of all bytes that arrived
  * meanwhile. Safe for use by many threads.
  */
@@ -47,8 +47,15 @@ public final class FlightWindow {
 
   /** Grows to one request for each processor, within 256 MiB and 1 GiB, from a quarter of that. */
   public static FlightWindow ofHost(int processors, LongSupplier nanos) {
-    long most = (long) Math.max(16, Math.min(64, processors)) * REQUEST_BYTES;
-    return new FlightWindow(nanos, most / 4, most);
+    return between(mostOfHost(processors) / 4, mostOfHost(processors), nanos);
+  }
+
+  public static long mostOfHost(int processors) {
+    return (long) Math.max(16, Math.min(64, processors)) * REQUEST_BYTES;
+  }
+
+  public static FlightWindow between(long firstBytes, long mostBytes, LongSupplier nanos) {
+    return new FlightWindow(nanos, firstBytes, mostBytes);
   }
 
   public static FlightWindow unlimited() {
