@@ -26,6 +26,9 @@ final class FetchQueue {
   /** So that a piece is on the wire while others are asked for and stored. */
   private static final int LEAST_STREAMS = 3;
 
+  /** A stream spends most of its time on giving its piece memory. */
+  private static final int MOST_STREAMS = 32;
+
   private final Workers threads;
   private final FlightWindow window;
   private final int batchPieces;
@@ -41,10 +44,10 @@ final class FetchQueue {
     this.streams = streams;
   }
 
-  /** Each stream takes one of the places for calls at a peer. */
+  /** A peer with a whole copy gets no calls. At another, streams share the {@link RangeWaits}. */
   static FetchQueue ofHomes(Environment environment, int threads) {
     int streams =
-        Math.max(LEAST_STREAMS, Math.min(RangeWaits.MOST_WAITING, environment.processors() / 2));
+        Math.max(LEAST_STREAMS, Math.min(MOST_STREAMS, environment.processors() / 2));
     return new FetchQueue(
         new Workers(environment, "cache-fill", threads),
         FlightWindow.unlimited(),

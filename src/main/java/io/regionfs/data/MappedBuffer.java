@@ -50,7 +50,8 @@ public final class MappedBuffer implements TransferBuffer {
   @MustBeClosed
   public static MappedBuffer make(Fabric fabric, int bytes) {
     long mapped = wholePages(bytes);
-    return registered(fabric, map(mapped), mapped, bytes, () -> {});
+ long address = map(mapped);
+ return registered(fabric, address, mapped, bytes, () -> LibC.INSTANCE.munmap(address, mapped));
   }
 
   /**
@@ -63,7 +64,7 @@ public final class MappedBuffer implements TransferBuffer {
     LockedMemory locked = fabric.lockedMemory();
     long first = map(mapped);
     try {
-      return kept(fabric, first, mapped, bytes);
+      return kept(fabric, first, mapped, bytes, () -> LibC.INSTANCE.munmap(first, mapped));
     } catch (FsException e) {
       if (!locked.isLimited()) {
         throw e;
@@ -92,32 +93,33 @@ public final class MappedBuffer implements TransferBuffer {
     return address;
   }
 
-  /** Registers a mapping, which ends with the buffer or with the failure. ENOMEM. */
+  /** Registers memory that the caller keeps mapped until the buffer is closed. ENOMEM. */
   @MustBeClosed
-  public static MappedBuffer adopt(Fabric fabric, long address, int bytes) {
-    return kept(fabric, address, bytes, bytes);
+  public static MappedBuffer borrow(Fabric fabric, long address, int bytes) {
+    return kept(fabric, address, bytes, bytes, () -> {});
   }
 
-  private static MappedBuffer kept(Fabric fabric, long address, long mapped, int bytes) {
+  private static MappedBuffer kept(
+      Fabric fabric, long address, long mapped, int bytes, Runnable unmap) {
     LockedMemory locked = fabric.lockedMemory();
     if (!locked.tryKeep(mapped)) {
-      LibC.INSTANCE.munmap(address, mapped);
+      unmap.run();
       throw new FsException(Errno.ENOMEM, "other buffers have the locked memory");
     }
-    return registered(fabric, address, mapped, bytes, () -> locked.release(mapped));
+    Runnable free =
+        () -> {
+          unmap.run();
+          locked.release(mapped);
+        };
+    return registered(fabric, address, mapped, bytes, free);
   }
 
   /**
-   * @param onFreed runs at the end of the buffer, or at the failure
+   * @param free runs at the end of the buffer, or at the failure
    */
   @SuppressWarnings("MustBeClosedChecker") // the memory closes with the buffer
   private static MappedBuffer registered(
-      Fabric fabric, long address, long mapped, int bytes, Runnable onFreed) {
-    Runnable free =
-        () -> {
-          LibC.INSTANCE.munmap(address, mapped);
-          onFreed.run();
-        };
+      Fabric fabric, long address, long mapped, int bytes, Runnable free) {
     try {
       RegisteredMemory memory = fabric.register(address, mapped, Access.LOCAL);
       return new MappedBuffer(

@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.store.keys.MappedChunk;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import io.regionfs.data.BackingFile;
@@ -267,7 +268,7 @@ public final class LentRegion {
 
   /** For the region of a cached copy, before other threads know it. */
   PieceMemory keepPieces(Fabric fabric) {
-    PieceMemory made = new PieceMemory(slot, memory, lock, fabric);
+    PieceMemory made = new PieceMemory(slot, memory, lock, fabric, host.files().newFillMappings());
     pieces = made;
     return made;
   }
@@ -562,11 +563,36 @@ public final class LentRegion {
   }
 
   private Exposed exposeToReader(KeyRequest ask) {
+    Exposed exposed;
     lock.exclusive();
     try {
-      return grant(ask, new ExtentSet());
+      exposed = grant(ask, new ExtentSet());
     } finally {
       lock.unlockExclusive();
+    }
+    if (ask.to() - ask.from() >= SpareRegion.PIECE_BYTES && memory.takePrefaultTurn(ask.from())) {
+      host.environment().execute(() -> prefault(Pages.up(ask.to()), MappedChunk.endAround(ask.from())));
+    }
+    return exposed;
+  }
+
+  /**
+   * A host that fetches a whole piece will want the rest of the chunk. Over TCP, the thread that
+   * sends it would take a page fault for each 64 KiB. Programs may free pages of a direct region,
+   * which this would allocate again.
+   */
+  private void prefault(long from, long to) {
+    for (long at = from; at < to && lock.sharedIfAlive(); at += SpareRegion.PIECE_BYTES) {
+      try {
+        if (lentSlot.isDirect() || !memory.isLoaded()) {
+          return;
+        }
+        memory.prefault(at, Math.min(to, at + SpareRegion.PIECE_BYTES));
+      } catch (FsException e) {
+        return; // the chunk cannot be mapped again, which a read reports
+      } finally {
+        lock.unlockShared();
+      }
     }
   }
 

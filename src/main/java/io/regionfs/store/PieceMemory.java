@@ -1,5 +1,9 @@
 package io.regionfs.store;
 
+import io.regionfs.posix.Memory;
+import io.regionfs.data.MappedBuffer;
+import io.regionfs.store.files.BackingFiles;
+import io.regionfs.store.files.FillMappings;
 import static io.regionfs.store.SpareRegion.PIECE_BYTES;
 
 import io.regionfs.data.TransferBuffer;
@@ -29,6 +33,7 @@ final class PieceMemory {
   private final RegionMemory memory;
   private final RegionLock lock;
   private final Fabric fabric;
+ private final FillMappings mappings;
 
   /** Guarded by the exclusive lock. */
   private boolean losesPieces;
@@ -36,7 +41,8 @@ final class PieceMemory {
   /** The present pieces that have holes; null: there was none. Changes under the exclusive lock. */
   private @Nullable ExtentSet withHoles;
 
-  PieceMemory(RegionSlot slot, RegionMemory memory, RegionLock lock, Fabric fabric) {
+  PieceMemory(RegionSlot slot, RegionMemory memory, RegionLock lock, Fabric fabric, FillMappings mappings) {
+ this.mappings = mappings;
     this.slot = slot;
     this.memory = memory;
     this.lock = lock;
@@ -62,11 +68,32 @@ final class PieceMemory {
   }
 
   private boolean tryInPlace(SpareRegion.Piece piece, int fd, Consumer<TransferBuffer> source) {
-    try (TransferBuffer own = memory.tryMapToFill(fabric, fd, piece.offset(), piece.length())) {
+    try (FillMappings.Piece mapped = mappings.map(fd, piece.offset(), piece.length());
+        TransferBuffer own = mapped == null ? null : tryRegister(mapped, piece.length())) {
       if (own != null) {
         source.accept(own);
       }
       return own != null;
+    }
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // the caller closes it
+  private @Nullable TransferBuffer tryRegister(FillMappings.Piece mapped, int length) {
+    try {
+      return MappedBuffer.borrow(fabric, mapped.address(), length);
+    } catch (FsException e) {
+      return null; // the caller takes a buffer that is registered already
+    }
+  }
+
+  /** ENOSPC when tmpfs is full; the piece may have some memory then. */
+  private void copyInto(SpareRegion.Piece piece, int fd, long address) {
+    try (FillMappings.Piece mapped = mappings.map(fd, piece.offset(), piece.length())) {
+      if (mapped == null) {
+        BackingFiles.write(fd, lock.inode(), piece.offset(), address, piece.length());
+      } else {
+        Memory.copy(address, mapped.address(), piece.length());
+      }
     }
   }
 
@@ -82,7 +109,7 @@ final class PieceMemory {
           fillUnlocked(
               piece,
               fd -> {
-                memory.fill(fd, piece.offset(), address, length);
+                copyInto(piece, fd, address);
                 return true;
               });
     } else {

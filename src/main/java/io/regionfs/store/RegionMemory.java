@@ -292,6 +292,28 @@ final class RegionMemory {
         });
   }
 
+  /**
+   * Maps the pages of a range into this process, so that reads take no page faults. The caller holds
+   * the shared lock.
+   */
+  void prefault(long offset, long end) {
+    extents.forEach(
+        offset,
+        end,
+        (start, stop) ->
+            forParts(
+                start,
+                stop,
+                (piece, from, to) ->
+                    LibC.INSTANCE.madvise(piece.addressOf(from), to - from, LibC.MADV_POPULATE_READ)));
+  }
+
+  /** True only once for each mapping of the chunk around an offset. */
+  boolean takePrefaultTurn(long offset) {
+    MappedChunk chunk = mapped.get(MappedChunk.indexOf(offset));
+    return chunk != null && chunk.takePrefaultTurn();
+  }
+
   /** Operations on the bytes. */
   public MemoryBytes bytes() {
     return bytes;
@@ -427,31 +449,13 @@ final class RegionMemory {
     }
   }
 
-  /** Returns a descriptor for {@link #fill}, which the caller closes. */
+  /**
+   * Returns a descriptor, which the caller closes. A fill through it needs no lock: nobody else
+   * touches the pages before {@link #endFill}.
+   */
   int openToFill(long end) {
     extendFile(end);
     return host.files().open(inode);
-  }
-
-  /**
-   * As {@link BackingFiles#fill}. Needs no lock: nobody else touches the pages before {@link
-   * #endFill}.
-   */
-  void fill(int fd, long offset, long address, int length) {
-    host.files().fill(fd, inode, offset, address, length);
-  }
-
-  /**
-   * As {@link BackingFiles#mapToFill}, as the end of transfers; null if that fails. Needs no lock.
-   */
-  @SuppressWarnings("MustBeClosedChecker") // the caller closes it
-  @Nullable TransferBuffer tryMapToFill(Fabric fabric, int fd, long offset, int length) {
-    long address = host.files().mapToFill(fd, offset, length);
-    try {
-      return address == 0 ? null : MappedBuffer.adopt(fabric, address, length);
-    } catch (FsException e) {
-      return null; // the caller takes a buffer that is registered already
-    }
   }
 
   /** Frees the pages of a fill that has failed. */

@@ -1,5 +1,9 @@
 package io.regionfs.daemon;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import java.util.stream.Collectors;
+import java.util.Random;
+import java.util.Collections;
 import static io.regionfs.daemon.ModelFiles.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -55,6 +59,29 @@ class FirstLoadsTest extends CacheHosts {
     }
     IntStream.range(0, FILES).forEach(i -> assertThat(cache.read(host(1), "warm" + i)).hasSize(1));
     return cache;
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1,1000", "12,100"})
+  void aKeeperThatHasNotListedTheFilesAsksTheServiceForFew(int directories, int filesInEach) {
+    List<String> paths =
+        IntStream.range(0, directories * filesInEach)
+            .mapToObj(i -> "train/d" + i % directories + "/f" + i)
+            .collect(Collectors.toList());
+    paths.forEach(path -> TestCache.write(origin.resolve(path), 10, 1));
+    TestCache cache = start(3, 64 * MIB);
+    List<Network.Call> questions =
+        cluster.network.record(
+            call ->
+                (call.request().hasQuery() && !call.request().getQuery().hasNodes())
+                    || call.request().hasOperation());
+    Collections.shuffle(paths, new Random(1));
+
+    paths.forEach(path -> assertThat(cache.read(host(1), path)).hasSize(10));
+
+    
+    assertThat(loaded(cache)).isEqualTo(10L * paths.size());
+    assertThat(questions.size()).as("of three hosts").isLessThan(3 * (30 + 6 * directories));
   }
 
   @Test

@@ -1,5 +1,7 @@
 package io.regionfs.persist;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
@@ -61,6 +63,26 @@ class PersistTrafficIT {
       job.on(
           1,
           "cd $D/../shared; echo x >own; $R persist . $T/2; $R load --overwrite $T/2 .; $R persist . $T/2");
+    }
+  }
+
+  /** The ranges arrive out of order, and the full host must keep room for those that are late. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aFileThatExceedsItsHostIsLoadedInRanges(boolean asUser) throws Exception {
+    try (ClusterFixture cluster =
+        asUser ? ClusterFixture.asUserWithMemory(3, "", "96M") : ClusterFixture.withMemory(3, "96M")) {
+      Path disk = Files.createDirectory(cluster.directory.resolve("disk"));
+      Files.setAttribute(disk, "unix:mode", 0777);
+      String script =
+          """
+          cd "$1"; mkdir tree; head -c 160M /dev/urandom >tree/weights
+          export REGIONFS_JAVA_OPTS=-XX:ActiveProcessorCount=64
+          "$0" persist tree target; "$0" load target "$REGIONFS_MOUNT/loaded"
+          cmp tree/weights "$REGIONFS_MOUNT/loaded/weights"
+          """;
+      assertThat(cluster.exec(1, "sh", "-ec", script, Shell.REGIONFS, disk).succeeded().err())
+          .doesNotContain("not loaded");
     }
   }
 

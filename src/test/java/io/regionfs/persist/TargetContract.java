@@ -1,5 +1,12 @@
 package io.regionfs.persist;
 
+import static java.nio.file.StandardOpenOption.WRITE;
+import static java.nio.file.StandardOpenOption.CREATE;
+import io.regionfs.archive.Checksum;
+import java.util.Random;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import io.regionfs.threads.ParallelRanges;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
@@ -76,6 +83,36 @@ abstract class TargetContract extends PersistFixture {
     assertRestorable();
     assertThat(persist().isNew()).isFalse();
     assertNoGarbage();
+  }
+
+  @Test
+  void aFileOfManyRangesHasTheChecksumOfOneReadingAndKeepsItsHoles() throws IOException {
+    int range = ParallelRanges.BYTES;
+    byte[] bytes = new byte[3 * range + 5];
+    try (FileChannel file = FileChannel.open(tree.resolve("sparse"), CREATE, WRITE)) {
+      for (int offset : List.of(7, range - 100_000, 2 * range + 70_000)) {
+        byte[] data = new byte[200_000];
+        new Random(offset).nextBytes(data);
+        System.arraycopy(data, 0, bytes, offset, data.length);
+        file.write(ByteBuffer.wrap(data), offset);
+      }
+      file.write(ByteBuffer.allocate(1), bytes.length - 1);
+    }
+
+    Manifest.Entry stored = persist().manifest().files().get(0);
+
+    assertThat(stored.checksum()).isEqualTo(Checksum.of(ByteBuffer.wrap(bytes)));
+    assertThat(stored.file().segments()).hasSize(3);
+    assertRestorable();
+
+    bytes[2 * range + 1]++;
+    target.delete(stored.key());
+    target.write(
+        stored.key(), bytes.length, (into, at) -> into.put(bytes, (int) at, into.remaining()));
+    assertThat(load(1, top.resolve("damaged")).problems())
+        .singleElement()
+        .asString()
+        .contains("wrong checksum");
   }
 
   @Test

@@ -23,7 +23,7 @@ public final class BackingFiles {
   private static final int NAME_DIGITS = 16;
   private static final LibC C = LibC.INSTANCE;
 
-  private static final int MADV_HUGEPAGE = 14;
+  static final int MADV_HUGEPAGE = 14;
 
   private final Path directory;
   private final boolean makesHugePages;
@@ -204,7 +204,7 @@ public final class BackingFiles {
     }
   }
 
-  /** Opens the file for {@link #fill}. The caller closes the descriptor. */
+  /** Opens the file for a fill. The caller closes the descriptor. */
   public int open(InodeId inode) {
     return open(inode, 0);
   }
@@ -244,39 +244,9 @@ public final class BackingFiles {
     return (int) check("open", inode, call.getAsInt());
   }
 
-  /**
-   * Fills a hole within the file through a mapping. A write would lock the whole file, and make no
-   * huge page. It serves where the mapping fails, as before Linux 5.14.
-   *
-   * @throws FsException ENOSPC when tmpfs is full; the range may have some memory then
-   */
-  public void fill(int fd, InodeId inode, long offset, long source, int bytes) {
-    long address = mapToFill(fd, offset, bytes);
-    if (address == 0) {
-      write(fd, inode, offset, source, bytes);
-    } else {
-      Memory.copy(source, address, bytes);
-      C.munmap(address, bytes);
-    }
-  }
-
-  /**
-   * Gives memory to a hole, and maps it. Returns 0 if that fails; the range may have some memory
-   * then.
-   */
-  public long mapToFill(int fd, long offset, int bytes) {
-    long address = C.mmap(0, bytes, LibC.PROT_READ | LibC.PROT_WRITE, LibC.MAP_SHARED, fd, offset);
-    if (address == -1) {
-      return 0;
-    }
-    if (makesHugePages && bytes == Pages.HUGE_BYTES) {
-      var unused = C.madvise(address, bytes, MADV_HUGEPAGE);
-    }
-    if (C.madvise(address, bytes, LibC.MADV_POPULATE_WRITE) != 0) {
-      C.munmap(address, bytes);
-      return 0;
-    }
-    return address;
+  /** For one file. */
+  public FillMappings newFillMappings() {
+    return new FillMappings(makesHugePages);
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.regionfs.store.keys;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import io.regionfs.posix.LibC;
 import io.regionfs.store.files.Pages;
 import io.regionfs.store.files.PassthroughFile;
@@ -24,6 +25,7 @@ public final class MappedChunk {
   private final int index;
   private final long address;
   private final AtomicInteger uses = new AtomicInteger();
+ private final AtomicBoolean prefaulted = new AtomicBoolean();
 
   /**
    * The open file that the mapping belongs to since {@link #mapThrough}, if any. Guarded by the
@@ -104,7 +106,12 @@ public final class MappedChunk {
     return false;
   }
 
-  boolean isInUse() {
+  /** True for the first caller. */
+ public boolean takePrefaultTurn() {
+ return !prefaulted.getAndSet(true);
+}
+
+ boolean isInUse() {
     return uses.get() > 0;
   }
 
