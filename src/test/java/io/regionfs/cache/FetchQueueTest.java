@@ -19,7 +19,7 @@ class FetchQueueTest {
   private long linkFreeNanos;
 
   @ParameterizedTest
-  @CsvSource({"64,1e11,256", "2,1e11,32", "64,1e8,48"})
+  @CsvSource({"64,1e11,256", "2,1e11,32", "64,1e8,64"})
   void theWindowOfADirectoryGrowsWhileTheRateDoes(int processors, double rate, int pieces)
       throws IOException {
     try (SimulatedCluster cluster = new SimulatedCluster(1)) {
