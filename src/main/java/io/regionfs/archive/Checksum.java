@@ -26,8 +26,8 @@ public final class Checksum {
   }
 
   /**
-   * The checksum of two adjacent ranges, from their own. That of no bytes is 0. A CRC is a remainder
-   * of polynomials, so appending n bytes multiplies it by x^(8n) and adds theirs.
+   * The checksum of two adjacent ranges, from their own. That of no bytes is 0. A CRC is a
+   * remainder of polynomials, so appending n bytes multiplies it by x^(8n) and adds theirs.
    */
   public static long concat(long head, long tail, long tailBytes) {
     int high = shifted((int) (head >>> Integer.SIZE), tailBytes, CRC32_POLYNOMIAL);

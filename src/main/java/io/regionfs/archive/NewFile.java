@@ -1,7 +1,5 @@
 package io.regionfs.archive;
 
-import java.util.concurrent.locks.ReentrantReadWriteLock;
-import java.util.concurrent.locks.ReadWriteLock;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
@@ -10,6 +8,8 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.LongSupplier;
 
 /**
@@ -31,6 +31,7 @@ final class NewFile implements AutoCloseable {
 
   private final int directory;
   private final String name;
+
   /** Writes share it. It is exclusive while the descriptor is replaced. */
   private final ReadWriteLock lock = new ReentrantReadWriteLock();
 

@@ -1,12 +1,12 @@
 package io.regionfs.archive;
 
-import io.regionfs.posix.Memory;
-import java.nio.ByteBuffer;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
 /**

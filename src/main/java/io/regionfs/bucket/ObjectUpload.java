@@ -1,12 +1,12 @@
 package io.regionfs.bucket;
 
-import io.regionfs.threads.ParallelRanges;
-import java.util.Comparator;
 import io.regionfs.bucket.BucketException.Kind;
+import io.regionfs.threads.ParallelRanges;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ExecutorService;

@@ -3,16 +3,13 @@ package io.regionfs.bucket;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.posix.Memory;
 import io.regionfs.threads.FlightWindow;
-import java.util.function.LongSupplier;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.concurrent.locks.Lock;
-import java.util.Deque;
-import java.util.ArrayDeque;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Semaphore;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
 
 /**
  * The buffers of all uploads of one client. They may take 128 MiB, or one part if that is larger.
@@ -110,7 +107,9 @@ final class PartBuffers {
     /** Netty may still be sending an attempt that has failed, so its buffer is not used again. */
     private boolean mayBeSending;
 
-    private Part(ByteBuffer buffer, FlightWindow.Flight flight) { this.buffer = buffer; this.flight = flight;
+    private Part(ByteBuffer buffer, FlightWindow.Flight flight) {
+      this.buffer = buffer;
+      this.flight = flight;
     }
 
     ByteBuffer bytes() {
@@ -124,13 +123,13 @@ final class PartBuffers {
 
     void onStored(Payload sent) {
       mayBeSending = sent.wasRepeated();
- window.onArrived(buffer.limit());
+      window.onArrived(buffer.limit());
     }
 
     @Override
     public void close() {
       flight.end();
- giveBack(buffer, !mayBeSending);
+      giveBack(buffer, !mayBeSending);
     }
   }
 }

@@ -191,7 +191,7 @@ final class Fetch {
   @CanIgnoreReturnValue
   private @Nullable Throwable fetch(int first, int end, Flight flight) {
     long until = Math.min(copy.file().size(), startOf(end));
- queue.resize(flight, end > first ? until - startOf(first) : 0);
+    queue.resize(flight, end > first ? until - startOf(first) : 0);
     AtomicBoolean atLast = new AtomicBoolean();
     Throwable failure = null;
     for (int piece = first; piece < end; piece++) {

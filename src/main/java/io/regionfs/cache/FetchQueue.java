@@ -1,10 +1,10 @@
 package io.regionfs.cache;
 
-import io.regionfs.data.Origins;
 import static io.regionfs.cache.copies.CachedCopy.PIECE_BYTES;
 import static io.regionfs.threads.FlightWindow.REQUEST_BYTES;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.Origins;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.FlightWindow;
 import io.regionfs.threads.FlightWindow.Flight;
@@ -46,8 +46,7 @@ final class FetchQueue {
 
   /** A peer with a whole copy gets no calls. At another, streams share the {@link RangeWaits}. */
   static FetchQueue ofHomes(Environment environment, int threads) {
-    int streams =
-        Math.max(LEAST_STREAMS, Math.min(MOST_STREAMS, environment.processors() / 2));
+    int streams = Math.max(LEAST_STREAMS, Math.min(MOST_STREAMS, environment.processors() / 2));
     return new FetchQueue(
         new Workers(environment, "cache-fill", threads),
         FlightWindow.unlimited(),
@@ -99,7 +98,8 @@ final class FetchQueue {
   /** So much of a file may await its fetch, so that no stream runs dry. */
   long mostBytesAhead() {
     int atOnce = streams();
-    return (long) Math.max(4 * Math.min(atOnce, ORIGIN_STREAMS), 2 * atOnce * batchPieces) * PIECE_BYTES;
+    return (long) Math.max(4 * Math.min(atOnce, ORIGIN_STREAMS), 2 * atOnce * batchPieces)
+        * PIECE_BYTES;
   }
 
   /** The task gets room for a whole batch. It is dropped if this node is leaving. */
@@ -118,7 +118,8 @@ final class FetchQueue {
   }
 
   /** The task needs only so much room. */
- void resize(Flight flight, long bytes) { flight.resize(bytes);
+  void resize(Flight flight, long bytes) {
+    flight.resize(bytes);
     dispatch();
   }
 

@@ -27,10 +27,10 @@ import org.jspecify.annotations.Nullable;
  * keeper's disk, else from the origin or the home. A peer that has failed is not asked again. Safe
  * for use by many threads.
  *
- * <p>Peers come before the disk, because that order costs fewer round trips. A keeper tracks its own
- * files, so it learns without a call that no peer has one. A peer's copy is of this version, whereas
- * a disk's piece may be an earlier job's, and then costs a question to the origin. For any other
- * host, the keeper's memory is the first peer, and the keeper fills that from its disk.
+ * <p>Peers come before the disk, because that order costs fewer round trips. A keeper tracks its
+ * own files, so it learns without a call that no peer has one. A peer's copy is of this version,
+ * whereas a disk's piece may be an earlier job's, and then costs a question to the origin. For any
+ * other host, the keeper's memory is the first peer, and the keeper fills that from its disk.
  */
 final class Upstream implements AutoCloseable {
 

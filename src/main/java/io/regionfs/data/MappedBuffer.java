@@ -50,8 +50,8 @@ public final class MappedBuffer implements TransferBuffer {
   @MustBeClosed
   public static MappedBuffer make(Fabric fabric, int bytes) {
     long mapped = wholePages(bytes);
- long address = map(mapped);
- return registered(fabric, address, mapped, bytes, () -> LibC.INSTANCE.munmap(address, mapped));
+    long address = map(mapped);
+    return registered(fabric, address, mapped, bytes, () -> LibC.INSTANCE.munmap(address, mapped));
   }
 
   /**

@@ -1,6 +1,5 @@
 package io.regionfs.origin;
 
-import java.util.Set;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.regionfs.data.Origins;

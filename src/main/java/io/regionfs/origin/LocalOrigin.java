@@ -1,7 +1,7 @@
 package io.regionfs.origin;
 
-import io.regionfs.data.Origins;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.data.Origins;
 import io.regionfs.data.ReadSink;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;

@@ -214,7 +214,8 @@ public final class Copier implements AutoCloseable {
         target.write(
             key,
             file.size(),
-            (into, offset) -> { if (cancelled) {
+            (into, offset) -> {
+              if (cancelled) {
                 throw new InterruptedIOException("the order was withdrawn");
               }
               progress.bytes(into.remaining());

@@ -1,6 +1,5 @@
 package io.regionfs.persist;
 
-import io.regionfs.threads.ParallelRanges;
 import io.regionfs.archive.Audience;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.DropBehind;
@@ -8,6 +7,7 @@ import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
+import io.regionfs.threads.ParallelRanges;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

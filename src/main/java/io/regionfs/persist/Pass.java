@@ -1,6 +1,5 @@
 package io.regionfs.persist;
 
-import java.nio.ByteBuffer;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.regionfs.archive.ArchivedFile;
@@ -17,6 +16,7 @@ import io.regionfs.archive.snapshot.TreeSnapshot;
 import io.regionfs.archive.snapshot.VersionedFile;
 import io.regionfs.archive.snapshot.Workers;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;

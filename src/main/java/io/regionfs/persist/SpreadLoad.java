@@ -132,7 +132,8 @@ final class SpreadLoad {
         reserved,
         file -> {
           Progress own = progress.part();
-          try { file.empty.fill(root, new StoredFile(stored, file.entry), own);
+          try {
+            file.empty.fill(root, new StoredFile(stored, file.entry), own);
           } catch (IOException e) {
             progress.bytes(-own.bytes());
             if (BucketTarget.isOutage(e) || e instanceof InterruptedIOException) {

@@ -1,8 +1,5 @@
 package io.regionfs.store;
 
-import io.regionfs.store.keys.MappedChunk;
-import java.util.concurrent.Executor;
-import java.util.function.Function;
 import io.regionfs.data.BackingFile;
 import io.regionfs.data.Changes;
 import io.regionfs.data.OffsetChecks;
@@ -18,14 +15,15 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.store.files.Pages;
 import io.regionfs.store.keys.ExposedRange;
 import io.regionfs.store.keys.KeyRequest;
-import io.regionfs.store.keys.Wanted;
+import io.regionfs.store.keys.MappedChunk;
 import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.store.slots.SlotTable;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Fabric;
 import java.util.List;
-import java.util.function.Supplier;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -258,7 +256,12 @@ public final class LentRegion {
             length,
             offset,
             source.isInMemory(),
-            copier -> { PassthroughMode direct = lentSlot.direct(); if (direct != null) { direct.write(offset, length, source); } else { memory.write(offset, length, source, copier);
+            copier -> {
+              PassthroughMode direct = lentSlot.direct();
+              if (direct != null) {
+                direct.write(offset, length, source);
+              } else {
+                memory.write(offset, length, source, copier);
                 lentSlot.touch();
                 slot.growTo(offset + length);
               }
@@ -323,9 +326,12 @@ public final class LentRegion {
             length,
             0,
             source.isInMemory(),
-            copier -> { if (lentSlot.direct() != null) { throw new FsException(Errno.EIO, "a part of file " + inode + " is passed through");
+            copier -> {
+              if (lentSlot.direct() != null) {
+                throw new FsException(Errno.EIO, "a part of file " + inode + " is passed through");
               }
-              memory.write(offset, length, source, copier); return true;
+              memory.write(offset, length, source, copier);
+              return true;
             });
   }
 
@@ -344,7 +350,12 @@ public final class LentRegion {
       long end = slot.size();
       OffsetChecks.checkWrite(end, length);
       long offset =
-          storing(end, length, end, source.isInMemory(), copier -> tryAppend(end, length, source, copier));
+          storing(
+              end,
+              length,
+              end,
+              source.isInMemory(),
+              copier -> tryAppend(end, length, source, copier));
       if (offset >= 0) {
         return offset;
       }
@@ -571,7 +582,8 @@ public final class LentRegion {
       lock.unlockExclusive();
     }
     if (ask.to() - ask.from() >= SpareRegion.PIECE_BYTES && memory.takePrefaultTurn(ask.from())) {
-      host.environment().execute(() -> prefault(Pages.up(ask.to()), MappedChunk.endAround(ask.from())));
+      host.environment()
+          .execute(() -> prefault(Pages.up(ask.to()), MappedChunk.endAround(ask.from())));
     }
     return exposed;
   }

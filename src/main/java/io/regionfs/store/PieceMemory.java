@@ -1,17 +1,17 @@
 package io.regionfs.store;
 
-import io.regionfs.posix.Memory;
-import io.regionfs.data.MappedBuffer;
-import io.regionfs.store.files.BackingFiles;
-import io.regionfs.store.files.FillMappings;
 import static io.regionfs.store.SpareRegion.PIECE_BYTES;
 
+import io.regionfs.data.MappedBuffer;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
+import io.regionfs.store.files.BackingFiles;
+import io.regionfs.store.files.FillMappings;
 import io.regionfs.store.files.Pages;
 import io.regionfs.store.keys.Exposures;
 import io.regionfs.store.keys.KeyRequest;
@@ -33,7 +33,7 @@ final class PieceMemory {
   private final RegionMemory memory;
   private final RegionLock lock;
   private final Fabric fabric;
- private final FillMappings mappings;
+  private final FillMappings mappings;
 
   /** Guarded by the exclusive lock. */
   private boolean losesPieces;
@@ -41,8 +41,9 @@ final class PieceMemory {
   /** The present pieces that have holes; null: there was none. Changes under the exclusive lock. */
   private @Nullable ExtentSet withHoles;
 
-  PieceMemory(RegionSlot slot, RegionMemory memory, RegionLock lock, Fabric fabric, FillMappings mappings) {
- this.mappings = mappings;
+  PieceMemory(
+      RegionSlot slot, RegionMemory memory, RegionLock lock, Fabric fabric, FillMappings mappings) {
+    this.mappings = mappings;
     this.slot = slot;
     this.memory = memory;
     this.lock = lock;
@@ -123,7 +124,9 @@ final class PieceMemory {
     data.forEach(
         0,
         piece.length(),
-        (from, to) -> memory.write(offset + from, to - from, new MemorySource(address + from), Runnable::run));
+        (from, to) ->
+            memory.write(
+                offset + from, to - from, new MemorySource(address + from), Runnable::run));
     if (data.bytes() < piece.length()) {
       withHoles = withHoles != null ? withHoles : new ExtentSet();
       withHoles.add(offset, offset + Pages.up(piece.length()));

@@ -47,8 +47,8 @@ final class RegionLock {
   RegionLock(Environment environment, InodeId inode, RegionMemory memory, Role role) {
     this.lock = environment.newReadWriteLock();
     this.fills = environment.newReadWriteLock();
- this.role = role;
- this.inode = inode;
+    this.role = role;
+    this.inode = inode;
     this.memory = memory;
   }
 
@@ -266,7 +266,7 @@ final class RegionLock {
 
   /** As {@link #exclusiveForSlot}, but returns false if the region is gone. */
   public boolean exclusiveIfAlive() {
- lockExclusive();
+    lockExclusive();
     if (gone) {
       unlockExclusive();
       return false;
@@ -289,7 +289,7 @@ final class RegionLock {
    * before; the lock is held then too.
    */
   boolean exclusiveToEnd() {
- lockExclusive();
+    lockExclusive();
     boolean first = !gone;
     gone = true;
     return first;

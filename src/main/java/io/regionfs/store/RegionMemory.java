@@ -1,9 +1,5 @@
 package io.regionfs.store;
 
-import java.util.concurrent.Executor;
-import java.util.Objects;
-import io.regionfs.data.MappedBuffer;
-import io.regionfs.data.TransferBuffer;
 import io.regionfs.model.Errno;
 import io.regionfs.model.ExtentSet;
 import io.regionfs.model.FsException;
@@ -16,13 +12,14 @@ import io.regionfs.store.files.Pages;
 import io.regionfs.store.files.PassthroughFile;
 import io.regionfs.store.keys.MappedChunk;
 import io.regionfs.store.slots.RegionSlot;
-import io.regionfs.verbs.Fabric;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -51,6 +48,7 @@ final class RegionMemory {
   private final MemoryBytes bytes = new MemoryBytes(this);
   private final ConcurrentMap<Integer, MappedChunk> mapped = new ConcurrentHashMap<>();
   private ExtentSet extents = new ExtentSet();
+
   /** The pages that running fills are giving memory; null: there are none. */
   private @Nullable ExtentSet claimed;
 
@@ -293,8 +291,8 @@ final class RegionMemory {
   }
 
   /**
-   * Maps the pages of a range into this process, so that reads take no page faults. The caller holds
-   * the shared lock.
+   * Maps the pages of a range into this process, so that reads take no page faults. The caller
+   * holds the shared lock.
    */
   void prefault(long offset, long end) {
     extents.forEach(
@@ -305,7 +303,8 @@ final class RegionMemory {
                 start,
                 stop,
                 (piece, from, to) ->
-                    LibC.INSTANCE.madvise(piece.addressOf(from), to - from, LibC.MADV_POPULATE_READ)));
+                    LibC.INSTANCE.madvise(
+                        piece.addressOf(from), to - from, LibC.MADV_POPULATE_READ)));
   }
 
   /** True only once for each mapping of the chunk around an offset. */
@@ -349,7 +348,7 @@ final class RegionMemory {
     long free = host.budget().limitBytes() - host.budget().usedBytes();
     if (ranges.bytes() == 0
         || ranges.bytes() > free / 4
- || isClaimed(ranges.nextMember(0), ranges.end())
+        || isClaimed(ranges.nextMember(0), ranges.end())
         || !host.allowances().allows(inode, Long.MAX_VALUE)) {
       return false;
     }
@@ -383,7 +382,8 @@ final class RegionMemory {
       if (extents.contains(offset, end)) {
         copier.execute(() -> bytes.write(offset, length, source));
       } else {
-        allocate(gapsIn(offset, end), gaps -> writeNew(gaps, new Write(offset, end, source), copier));
+        allocate(
+            gapsIn(offset, end), gaps -> writeNew(gaps, new Write(offset, end, source), copier));
       }
     } finally {
       slot.tracker().add(offset, end);
@@ -483,7 +483,9 @@ final class RegionMemory {
       throw noRoom();
     }
     claim(gaps);
- boolean done = false; try { giveMemory.accept(gaps);
+    boolean done = false;
+    try {
+      giveMemory.accept(gaps);
       gaps.forEach(0, Long.MAX_VALUE, extents::add);
       countedBytes = extents.bytes();
       if (countedBytes >= fillBytes) {
@@ -579,8 +581,8 @@ final class RegionMemory {
 
   /**
    * Touches pages whose bytes the kernel may change at the same time, so this method must not store
-   * anything itself. The pages hold memory or are claimed, and lie within the file. Returns the offset up to which
-   * it succeeded.
+   * anything itself. The pages hold memory or are claimed, and lie within the file. Returns the
+   * offset up to which it succeeded.
    */
   public long tryPopulate(long from, long to) {
     long at = from;

@@ -14,7 +14,9 @@ import org.jspecify.annotations.Nullable;
  * order, so a file that is written grows almost as it would in one thread.
  */
 public final class ParallelRanges {
-  /** A usual range: long enough for a disk, and short enough to keep all threads near each other. */
+  /**
+   * A usual range: long enough for a disk, and short enough to keep all threads near each other.
+   */
   public static final int BYTES = 8 << 20;
 
   /** As the length of a range: the calling thread does all the work, in order. */

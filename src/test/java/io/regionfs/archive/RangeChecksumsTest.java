@@ -2,6 +2,7 @@ package io.regionfs.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -1,7 +1,8 @@
 package io.regionfs.bucket;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static io.regionfs.bucket.PartBuffers.PART_BYTES;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -1,7 +1,8 @@
 package io.regionfs.cache;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static io.regionfs.cache.copies.CachedCopy.PIECE_BYTES;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.regionfs.model.FsException;
 import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.threads.Environment;

@@ -1,9 +1,5 @@
 package io.regionfs.daemon;
 
-import org.junit.jupiter.params.provider.CsvSource;
-import java.util.stream.Collectors;
-import java.util.Random;
-import java.util.Collections;
 import static io.regionfs.daemon.ModelFiles.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -23,13 +19,17 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The calls that a small file costs before and after its keeper has it. */
@@ -79,7 +79,6 @@ class FirstLoadsTest extends CacheHosts {
 
     paths.forEach(path -> assertThat(cache.read(host(1), path)).hasSize(10));
 
-    
     assertThat(loaded(cache)).isEqualTo(10L * paths.size());
     assertThat(questions.size()).as("of three hosts").isLessThan(3 * (30 + 6 * directories));
   }

@@ -1,7 +1,5 @@
 package io.regionfs.persist;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
@@ -17,6 +15,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** In a user's mounts, only new bytes move, from their own hosts, and leave no second copy. */
 @SuppressWarnings("try") // an interrupt while the hosts are removed ends the test
@@ -71,7 +71,9 @@ class PersistTrafficIT {
   @ValueSource(booleans = {true, false})
   void aFileThatExceedsItsHostIsLoadedInRanges(boolean asUser) throws Exception {
     try (ClusterFixture cluster =
-        asUser ? ClusterFixture.asUserWithMemory(3, "", "96M") : ClusterFixture.withMemory(3, "96M")) {
+        asUser
+            ? ClusterFixture.asUserWithMemory(3, "", "96M")
+            : ClusterFixture.withMemory(3, "96M")) {
       Path disk = Files.createDirectory(cluster.directory.resolve("disk"));
       Files.setAttribute(disk, "unix:mode", 0777);
       String script =

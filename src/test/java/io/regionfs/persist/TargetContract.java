@@ -1,21 +1,20 @@
 package io.regionfs.persist;
 
-import static java.nio.file.StandardOpenOption.WRITE;
 import static java.nio.file.StandardOpenOption.CREATE;
-import io.regionfs.archive.Checksum;
-import java.util.Random;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
-import io.regionfs.threads.ParallelRanges;
+import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.regionfs.archive.Checksum;
 import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.snapshot.Workers;
+import io.regionfs.threads.ParallelRanges;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -24,6 +23,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;

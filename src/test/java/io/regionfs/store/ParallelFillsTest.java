@@ -1,16 +1,19 @@
 package io.regionfs.store;
 
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static io.regionfs.store.LentMemoryFixture.pattern;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.regionfs.data.AnonymousBuffer;
 import io.regionfs.data.Region;
-import io.regionfs.model.InodeId;
 import io.regionfs.model.FallocateMode;
+import io.regionfs.model.InodeId;
 import io.regionfs.posix.Memory;
 import io.regionfs.store.keys.KeyRequest;
 import io.regionfs.store.keys.Wanted;
+import io.regionfs.testing.Seeds;
 import io.regionfs.threads.ManualEnvironment;
 import io.regionfs.verbs.Access;
 import java.io.IOException;
@@ -30,8 +33,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import io.regionfs.data.AnonymousBuffer;
-import io.regionfs.testing.Seeds;
 
 /** Ranks that write new pages of one file, on a large host. */
 @SuppressWarnings("MustBeClosedChecker") // local regions hold nothing

@@ -2,6 +2,7 @@ package io.regionfs.threads;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.Map;

@@ -1,10 +1,9 @@
 package io.regionfs.archive.snapshot;
 
-import io.regionfs.model.ExtentSet;
-import io.regionfs.archive.RangeChecksums;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.archive.Checksum;
+import io.regionfs.archive.RangeChecksums;
 import io.regionfs.archive.Segment;
+import io.regionfs.model.ExtentSet;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;

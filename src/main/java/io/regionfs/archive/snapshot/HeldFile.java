@@ -1,21 +1,21 @@
 package io.regionfs.archive.snapshot;
 
-import io.regionfs.threads.ParallelRanges;
-import io.regionfs.model.ExtentSet;
-import java.util.concurrent.locks.ReentrantReadWriteLock;
-import java.util.concurrent.locks.ReadWriteLock;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.FileChangedException;
 import io.regionfs.archive.FileIdentity;
 import io.regionfs.archive.SavedFile;
+import io.regionfs.model.ExtentSet;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.SystemCallException;
+import io.regionfs.threads.ParallelRanges;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /**
  * A file of a {@link TreeSnapshot}. A descriptor outlasts renames and removals, but freezes no
@@ -103,7 +103,11 @@ public abstract sealed class HeldFile implements AutoCloseable
         throw gone();
       }
       if (!isSameInode(FilesAt.stat(file.descriptor(), ""))) {
-        file = file.closed(); throw gone(); } } return file;
+        file = file.closed();
+        throw gone();
+      }
+    }
+    return file;
   }
 
   private synchronized FileChangedException gone() {
@@ -126,8 +130,10 @@ public abstract sealed class HeldFile implements AutoCloseable
   }
 
   final void giveWay() {
- synchronized (this) { hasGivenWay = true; }
- close();
+    synchronized (this) {
+      hasGivenWay = true;
+    }
+    close();
   }
 
   final boolean isSameInode(FileStat other) {

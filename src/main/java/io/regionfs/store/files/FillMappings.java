@@ -61,8 +61,8 @@ public final class FillMappings {
   }
 
   /**
-   * Gives memory to a hole within the file, and maps it. Returns null if that fails, as before Linux
-   * 5.14; the range may have some memory then.
+   * Gives memory to a hole within the file, and maps it. Returns null if that fails, as before
+   * Linux 5.14; the range may have some memory then.
    */
   public @Nullable Piece map(int fd, long offset, int bytes) {
     Mapping mapping = use(fd, offset, bytes);

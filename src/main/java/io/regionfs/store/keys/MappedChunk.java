@@ -1,12 +1,12 @@
 package io.regionfs.store.keys;
 
-import java.util.concurrent.atomic.AtomicBoolean;
 import io.regionfs.posix.LibC;
 import io.regionfs.store.files.Pages;
 import io.regionfs.store.files.PassthroughFile;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -25,7 +25,7 @@ public final class MappedChunk {
   private final int index;
   private final long address;
   private final AtomicInteger uses = new AtomicInteger();
- private final AtomicBoolean prefaulted = new AtomicBoolean();
+  private final AtomicBoolean prefaulted = new AtomicBoolean();
 
   /**
    * The open file that the mapping belongs to since {@link #mapThrough}, if any. Guarded by the
@@ -107,11 +107,11 @@ public final class MappedChunk {
   }
 
   /** True for the first caller. */
- public boolean takePrefaultTurn() {
- return !prefaulted.getAndSet(true);
-}
+  public boolean takePrefaultTurn() {
+    return !prefaulted.getAndSet(true);
+  }
 
- boolean isInUse() {
+  boolean isInUse() {
     return uses.get() > 0;
   }
 

@@ -1,7 +1,8 @@
 package io.regionfs.store.files;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
