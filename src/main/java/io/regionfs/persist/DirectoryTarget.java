@@ -164,7 +164,7 @@ public final class DirectoryTarget implements Target {
     static OpenFile of(Path file) throws IOException {
       return new OpenFile(
           FileChannel.open(file, LinkOption.NOFOLLOW_LINKS),
-          new DropBehind(file, (long) ParallelRanges.MOST_THREADS * ParallelRanges.BYTES));
+          new DropBehind(file, (ParallelRanges.MOST_THREADS - 1L) * ParallelRanges.BYTES));
     }
 
     @Override

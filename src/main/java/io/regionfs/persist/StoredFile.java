@@ -32,7 +32,8 @@ final class StoredFile implements Reservation.Contents {
     long size = entry.file().size();
     if (size > 0) {
       try (Target.Stored in = stored.openRanges(entry)) {
-        long rangeBytes = in.needsOrder() ? ParallelRanges.UNDIVIDED : ParallelRanges.BYTES;
+        boolean inOrder = in.needsOrder() || ParallelRanges.MOST_THREADS == 1;
+ long rangeBytes = inOrder ? ParallelRanges.UNDIVIDED : ParallelRanges.BYTES;
         if (size > rangeBytes || data.end() < size) {
           out.extend(size); // first, because the kernel runs writes that extend a file in turn
         }

@@ -22,11 +22,11 @@ public final class ParallelRanges {
   /** As the length of a range: the calling thread does all the work, in order. */
   public static final long UNDIVIDED = Long.MAX_VALUE;
 
-  /** For one file. */
-  public static final int MOST_THREADS = 16;
+  /** For one file. Each needs a second processor, for the node that serves it. */
+  public static final int MOST_THREADS =
+      Math.max(1, Math.min(16, Runtime.getRuntime().availableProcessors() / 2));
 
-  private static final Semaphore HELPERS =
-      new Semaphore(Math.min(MOST_THREADS, Runtime.getRuntime().availableProcessors()) - 1);
+  private static final Semaphore HELPERS = new Semaphore(MOST_THREADS - 1);
 
   private final long end;
   private final long rangeBytes;
