@@ -33,7 +33,7 @@ final class StoredFile implements Reservation.Contents {
     if (size > 0) {
       try (Target.Stored in = stored.openRanges(entry)) {
         boolean inOrder = in.needsOrder() || ParallelRanges.MOST_THREADS == 1;
- long rangeBytes = inOrder ? ParallelRanges.UNDIVIDED : ParallelRanges.BYTES;
+        long rangeBytes = inOrder ? ParallelRanges.UNDIVIDED : ParallelRanges.BYTES;
         if (size > rangeBytes || data.end() < size) {
           out.extend(size); // first, because the kernel runs writes that extend a file in turn
         }
