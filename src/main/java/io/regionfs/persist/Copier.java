@@ -168,7 +168,7 @@ public final class Copier implements AutoCloseable {
           entry -> {
             Reservation empty =
                 new Reservation(entry.file(), inodes.getOrDefault(entry.name(), 0L));
-            empty.fill(root, new StoredFile(stored, entry), progress);
+            empty.fill(root, stored.contentsOf(entry), progress);
             done.put(entry.name(), entry.digest());
           });
     }

@@ -133,7 +133,7 @@ final class SpreadLoad {
         file -> {
           Progress own = progress.part();
           try {
-            file.empty.fill(root, new StoredFile(stored, file.entry), own);
+            file.empty.fill(root, stored.contentsOf(file.entry), own);
           } catch (IOException e) {
             progress.bytes(-own.bytes());
             if (BucketTarget.isOutage(e) || e instanceof InterruptedIOException) {
