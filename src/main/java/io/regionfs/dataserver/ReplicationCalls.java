@@ -100,7 +100,11 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
       if (memory.heldCopies().has(inode)) {
         replication.get().incoming().expectedAsPrimary(inode);
       }
-      if (!memory.hasBytesOf(inode)) {
+      boolean lacks =
+          call.hasLayoutVersion()
+              ? memory.tryGiveUp(inode, call.getLayoutVersion())
+              : !memory.hasBytesOf(inode);
+      if (lacks) {
         if (!(call.getMaybeUnwritten() && memory.wasNeverWritten(inode))) {
           missing.add(inode.value());
         }

@@ -195,6 +195,11 @@ final class BackupHosts implements AutoCloseable {
     return others.findMissing(inodes, primary, homes.self());
   }
 
+  /** As {@link RemoteRegions#tryMakeGiveUp}. */
+  boolean tryMakeGiveUp(InodeId inode, NodeId primary, long version) {
+    return others.tryMakeGiveUp(inode, primary, version);
+  }
+
   /** Tells a host, if it is alive, that this one has lost its bytes of these files. */
   void reportLost(List<InodeId> inodes, NodeId host) {
     for (int from = 0; from < inodes.size() && homes.isAlive(host); from += INODES_PER_CALL) {

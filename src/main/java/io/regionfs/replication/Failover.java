@@ -423,7 +423,8 @@ final class Failover implements AutoCloseable {
   private void replace(InodeId inode, Held backup, boolean lost) {
     Attributes file;
     try {
-      file = steps.failOver(inode, backup.home(), lost);
+      NodeId primary = backup.home();
+      file = steps.failOver(inode, primary, lost ? next -> fenceLost(inode, primary, next) : null);
     } catch (FsException e) {
       switch (e.errno()) {
         // This host is the primary if the answer to an earlier request was lost.
@@ -435,6 +436,13 @@ final class Failover implements AutoCloseable {
     }
     LOG.info("this host has replaced node {} as the home of region {}", backup.home(), inode);
     promote(file, backup, null);
+  }
+
+  /** A first writer that is late would make an empty region there, whose bytes nobody reads. */
+  private void fenceLost(InodeId inode, NodeId primary, long version) {
+    if (!hosts.tryMakeGiveUp(inode, primary, version)) {
+      throw new FsException(Errno.EBUSY, "node " + primary + " has region " + inode + " again");
+    }
   }
 
   @Override

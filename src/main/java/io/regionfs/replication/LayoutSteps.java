@@ -10,7 +10,9 @@ import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.model.StaleLayoutException;
 import java.util.List;
+import java.util.function.LongConsumer;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The changes that this host makes to the replica set of its part of a file. Repair, migration and
@@ -136,18 +138,22 @@ record LayoutSteps(FileHomes homes) {
   /**
    * A backup in sync replaces its primary. The other backups in sync stay so.
    *
-   * @param lost the primary is alive, and does not have the part. Otherwise the service refuses
-   *     with EBUSY until the primary's lease has ended
+   * @param fenceLost for a primary that is alive, and does not have the part: keeps it from making
+   *     the part under a layout before the given version. If this is null, the service refuses with
+   *     EBUSY until the primary's lease has ended
    */
-  Attributes failOver(InodeId inode, NodeId primary, boolean lost) {
+  Attributes failOver(InodeId inode, NodeId primary, @Nullable LongConsumer fenceLost) {
     NodeId self = homes.self();
     return update(
         inode,
-        lost,
+        fenceLost != null,
         layout -> {
           if (layout.roleOf(self) != ReplicaSet.Role.IN_SYNC
               || !ownPart(layout).primary().equals(primary)) {
             throw new FsException(Errno.ESTALE, "the copy at node " + self + " is old");
+          }
+          if (fenceLost != null) {
+            fenceLost.accept(layout.version() + 1);
           }
           ReplicaSet next = ownPart(layout).promote(self).without(primary);
           return layout.withPart(layout.partOf(self), syncingOnly(List.of(), next));

@@ -522,6 +522,21 @@ public final class LentMemory implements Regions {
   }
 
   /**
+   * Promises to make no region of a file under a layout before this version, in which a backup
+   * takes its place. Returns false if this host has the file's bytes.
+   */
+  public boolean tryGiveUp(InodeId inode, long layoutVersion) {
+    return held.underLock(
+        () -> {
+          boolean lacks = !hasBytesOf(inode);
+          if (lacks) {
+            departures.merge(inode, layoutVersion, Math::max);
+          }
+          return lacks;
+        });
+  }
+
+  /**
    * The files that had writers, but no size at the service, when this memory began. A first writer
    * that is late must not make their regions: a second one may have written to the former memory.
    */

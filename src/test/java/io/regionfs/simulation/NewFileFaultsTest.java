@@ -7,6 +7,7 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.model.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -338,6 +339,54 @@ class NewFileFaultsTest extends WorstMoments {
         assertThat(late.read(open, 0, 16)).containsExactly(2);
       }
     }
+  }
+
+  /** The service lists no removed file, so the home does not know that it has lost this one. */
+  @Test
+  void aLateFirstOpenMakesNoRegionAtAHomeThatABackupHasReplaced() {
+    List<NodeHost.Node> nodes = start(2);
+    NodeHost home = cluster.nodes.get(0);
+    InodeId top = directory(home.node(), "replicas", "2");
+    InodeId file = makeFile(home.node(), top);
+    cluster.eventually(() -> assertThat(cluster.consensus.layoutOf(file).hosts()).hasSize(2));
+    Program late = new Program(start(1).get(0));
+    Predicate<Network.Call> firstOpen =
+        call -> call.request().getHome().getAttach().getMayBeNew() && call.to().equals(home.name);
+    Runnable mend = cluster.network.drop(firstOpen);
+    var opened = cluster.inBackground(() -> open(late.node, file));
+    cluster.pass(Duration.ofSeconds(1));
+    cluster.nodes.get(1).files().unlink(top, NAME);
+    List<Network.Call> asked =
+        cluster.network.record(call -> changesLayout(call, cluster.nodes.get(1)));
+    Runnable replace = cluster.network.hold(call -> changesLayout(call, cluster.nodes.get(1)));
+    home.kill();
+    home.loseMemory();
+    cluster.startAgain(home);
+    nodes.get(1).process().execute(() -> nodes.get(1).core().lent().replaceLost(file, NodeId.NONE));
+    cluster.await(() -> !asked.isEmpty(), () -> "the backup does not take over");
+
+    mend.run();
+    List<Network.Call> sent = cluster.network.record(firstOpen);
+    Runnable deliver = cluster.network.hold(firstOpen);
+    cluster.await(() -> !sent.isEmpty(), () -> "the open is not repeated");
+    replace.run();
+    cluster.pass(Duration.ofMillis(50));
+    assertThat(hostOf(file)).isNotSameAs(home);
+    Runnable copy = cluster.network.drop(call -> call.request().getHome().hasMakeCopy());
+    deliver.run();
+    cluster.pass(Duration.ofMillis(10));
+
+    assertThat(home.lent().findOrNull(file)).isNull();
+    copy.run();
+
+    try (OpenFile open = cluster.join(opened)) {
+      late.write(open, 0, 8, 2, false);
+      assertThat(hostOf(file).lent().find(file).slot().size()).isEqualTo(8);
+    }
+  }
+
+  private NodeHost hostOf(InodeId file) {
+    return cluster.host(cluster.consensus.layoutOf(file).home());
   }
 
   @Test

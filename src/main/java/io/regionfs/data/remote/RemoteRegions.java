@@ -242,6 +242,15 @@ public final class RemoteRegions implements Regions {
     return ask(home, call);
   }
 
+  /**
+   * Makes a host promise to make no region of a file under a layout before this version. Returns
+   * false if it has one.
+   */
+  public boolean tryMakeGiveUp(InodeId inode, NodeId home, long version) {
+    HomeCall.Builder call = HomeCall.newBuilder().setFindMissing(list(List.of(inode)));
+    return ask(home, call.setLayoutVersion(version).build()).getMissing().getInodesCount() > 0;
+  }
+
   /** Tells a host that {@code self} has lost its bytes of these files. */
   public void reportLost(List<InodeId> inodes, NodeId host, NodeId self) {
     HomeCall call =
