@@ -521,6 +521,29 @@ class AppendFaultsTest extends WorstMoments {
     }
   }
 
+  @Test
+  void aWriteEndsAlthoughEachOfItsCallsWaitsLongerThanUsualAtTheHome() {
+    NodeHost.Node first = start(2).get(0);
+    InodeId file = makeFile(first, directory(first, "replicas", "2"));
+    Program writer = new Program(start(1).get(0));
+    try (OpenFile open = open(writer.node, file)) {
+      Predicate<Network.Call> store =
+          atHome(HomeCall::hasStore).and(call -> call.from().equals(writer.node.toString()));
+      Runnable hurry =
+          cluster.network.intercept(
+              (call, responder, next) ->
+                  cluster.scheduler.after(
+                      store.test(call) ? Duration.ofSeconds(3).toNanos() : 0,
+                      () -> next.handle(call.request(), responder)));
+
+      var written = cluster.runInBackground(() -> writer.write(open, 0, 8, 1, false));
+      cluster.pass(Duration.ofSeconds(8));
+
+      assertThat(written).isCompletedWithValue(true);
+      hurry.run();
+    }
+  }
+
   private CompletableFuture<Boolean> appendOften(Program program, OpenFile open) {
     return cluster.runInBackground(
         () -> {

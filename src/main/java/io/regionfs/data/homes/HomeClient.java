@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -221,11 +222,25 @@ public final class HomeClient {
       HomeConnection link, Request request, Duration deadline, @Nullable Payload payload)
       throws RpcException, InterruptedException {
     long usualEnd = homes.environment().nanos() + homes.options().attempt().toNanos();
-    return link.call(
-        request,
-        deadline,
-        () -> homes.environment().nanos() - usualEnd >= 0 && !link.connection().isOpen(),
-        payload);
+    BooleanSupplier isLate = () -> homes.environment().nanos() - usualEnd >= 0;
+    boolean mayQueue = mayQueue(request.getHome());
+    try {
+      return link.call(
+          request,
+          mayQueue ? link.patience().extend(deadline) : deadline,
+          () -> isLate.getAsBoolean() && !link.connection().isOpen(),
+          payload);
+    } catch (RpcException e) {
+      if (mayQueue && isLate.getAsBoolean() && link.connection().isOpen()) {
+        link.patience().onLate();
+      }
+      throw e;
+    }
+  }
+
+  /** Whether a program's call may have to wait for other changes of its file. */
+  private static boolean mayQueue(HomeCall call) {
+    return call.hasLayoutVersion() && !call.hasRenewTurn() && !call.hasFindMissing();
   }
 
   public static HomeReply granted(Reply reply) {

@@ -37,6 +37,7 @@ public final class HomeConnection {
   private final Window calls;
   private final Window transfers;
   private final SpareClients spares;
+  private final Patience patience;
 
   /** So many that each processor can have a read in flight. */
   static int sparesFor(int processors) {
@@ -51,7 +52,9 @@ public final class HomeConnection {
       Connection connection,
       RpcClient client,
       List<RpcClient> spares,
-      int hosts) {
+      int hosts,
+      Patience patience) {
+    this.patience = patience;
     this.spares =
         new SpareClients(
             environment,
@@ -72,6 +75,10 @@ public final class HomeConnection {
 
   public KnownRound round() {
     return round;
+  }
+
+  Patience patience() {
+    return patience;
   }
 
   RpcClient client() {

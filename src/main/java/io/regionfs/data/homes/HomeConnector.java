@@ -47,6 +47,7 @@ final class HomeConnector implements AutoCloseable {
   private final Fabric fabric;
   private final RpcTransport transport;
   private final RemoteOptions options;
+  private final Patience patience;
   private final Lock lock;
 
   private volatile @Nullable HomeConnection current;
@@ -94,6 +95,7 @@ final class HomeConnector implements AutoCloseable {
     this.fabric = fabric;
     this.transport = transport;
     this.options = options;
+    this.patience = new Patience(environment, options);
   }
 
   /** Returns the open connection, or makes one. The exception says why that failed. */
@@ -175,7 +177,8 @@ final class HomeConnector implements AutoCloseable {
               ticketed.equals(calls)
                   ? spares
                   : spares.stream().map(spare -> withTicket(spare, connection)).toList(),
-              hosts);
+              hosts,
+              patience);
       current = made;
       proven = true;
       return made;
