@@ -107,6 +107,8 @@ final class InheritedBackups {
     long range = region.slot().writtenRange();
     if (itsSize < size) {
       sendTail(backup, state, size);
+    } else { // it may have been cut back, and only this host knows whether those appends count
+      hosts.passOnAppends(inode, hosts.earlierAppends(region), backup);
     }
     primary.resync().send(backup.region(), Slot.writtenFrom(range), Slot.writtenTo(range));
     return true;

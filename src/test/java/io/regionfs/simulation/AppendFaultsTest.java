@@ -166,10 +166,9 @@ class AppendFaultsTest extends WorstMoments {
       refill.run();
       ask.run();
 
-      boolean succeeded = cluster.join(acknowledged);
+      assertThat(cluster.join(acknowledged)).isTrue();
       assertThat(writer.read(open, 0, 32))
           .isEqualTo(cutAtSecond ? new long[] {1} : new long[] {1, 2});
-      assertThat(succeeded).isEqualTo(cutAtThird);
     }
   }
 
