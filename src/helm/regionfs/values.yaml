@@ -8,7 +8,10 @@ node:
   # What each node lends. Its pod requests this plus the overhead.
   memory: 4Gi
   # For the process and the kernel. Half of it is the Java heap. Default: 1Gi plus 8Mi for each Gi that is lent, with a heap of 512Mi.
+  # Raise it for very many small files. In single runs, the pod took 230 MiB when idle, and 680 MiB beyond its files under two mappings of 1 GiB.
+  # The kernel took 4.6 MiB for each GiB stored, and up to 4.5 KiB for each small file. The driver's pod took 180 MiB, and 350 MiB with the mount.
   overhead: ""
+  # On a busy node, a new process of the mount gets only this share. Raise it for shorter pauses at a hand-over.
   cpu: 250m
   # The request of the driver's pod, which runs the mount's process while the node's pod is away. Default: as cpu.
   driverCpu: ""
@@ -47,6 +50,7 @@ meta:
   updateStrategy: {}
 
 # The provisioner and the resizer. They need a driver on their node, so node.nodeSelector and node.affinity.nodeAffinity come first.
+# If the lending nodes are tainted, name the taint's key in node.tolerations or here, and in meta.tolerations if there are no other nodes.
 controller:
   nodeSelector: {}
   affinity: {}
@@ -62,6 +66,13 @@ controller:
 priorityQuota: true
 
 # Each may have parameters, reclaimPolicy, volumeBindingMode and mountOptions.
+# A cache of a bucket has the parameters {origin: "s3://datasets/imagenet", secret: s3-keys}. That Secret is in the chart's namespace, with these keys:
+#   AWS_ENDPOINT_URL, AWS_REGION                                 at least one of them
+#   AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN  none for a public bucket; the token is optional
+#   AWS_CA_BUNDLE                                                optional: the certificates themselves, in PEM
+#   HTTPS_PROXY, HTTP_PROXY, NO_PROXY                            optional
+#   AWS_S3_ADDRESSING_STYLE, AWS_REQUEST_PAYER                   optional: virtual or path; requester
+# Volumes get new keys a few seconds after the kubelet has updated the Secret's files. Roles of nodes and service accounts are not used.
 storageClasses:
   regionfs:
     reclaimPolicy: Delete
@@ -100,4 +111,6 @@ sidecars:
   resizer: registry.k8s.io/sig-storage/csi-resizer:v1.14.0
 
 # For plain manifests: has templates/uninstall.yaml delete all files without asking Helm.
+# Apply the job of 'helm template -s templates/uninstall.yaml --set uninstallWithoutHelm=true', and wait for it. Then delete the manifests
+# with --ignore-not-found. Set this also for a tool that runs the job as a hook, such as Argo CD's PreDelete.
 uninstallWithoutHelm: false

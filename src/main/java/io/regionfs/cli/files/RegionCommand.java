@@ -29,7 +29,9 @@ import picocli.CommandLine.Spec;
     description = {
       "Show which hosts have a file's bytes.",
       "%nShows the file's home, parts, copies, seal and health, its size, and how much of its"
-          + " memory is registered for remote access.%n"
+          + " memory is registered for remote access.",
+      "%nIn JSON, 'layout' has the version, the parts and the health: well, degraded, away or"
+          + " lost. 'seal.cachedAt' names the hosts that have cached all of a sealed file.%n"
     },
     footer = {"%nExample:", "  regionfs region /mnt/regions/model.bin"})
 public final class RegionCommand implements Callable<Integer> {

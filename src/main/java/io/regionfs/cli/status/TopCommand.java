@@ -45,7 +45,10 @@ import picocli.CommandLine.Spec;
       "Show the load of all hosts and the busiest files, live.",
       "%nShows each host's memory, request rates, throughput and latency, then the"
           + " busiest files and any trouble. Press h for help and q to quit. Without a"
-          + " terminal, it prints a table at each refresh.%n"
+          + " terminal, it prints a table at each refresh.",
+      "%nIn JSON, each host has the caches' bytes as cacheReadBytes, diskReadBytes and"
+          + " loadedBytes. Each of the 'files' has the hosts that store it (storedAt), and those"
+          + " with a cached copy (cachedAt).%n"
     },
     footer = {
       "%nExamples:",
