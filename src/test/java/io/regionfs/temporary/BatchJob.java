@@ -27,7 +27,7 @@ final class BatchJob {
     this.hosts = hosts;
     directory = Files.createDirectory(hosts.shared.resolve("job"));
     ManualScript manual =
-        ManualScript.of("docs/persisting.md").stream()
+        ManualScript.of("docs/checkpoints.md").stream()
             .filter(script -> script.heading().equals("In a batch job"))
             .findFirst()
             .orElseThrow();
