@@ -26,7 +26,7 @@ class FirstStepsIT {
   }
 
   @Test
-  void gettingStartedMountsOnOneMachine() throws Exception {
+  void sharingMemoryMountsOnOneMachine() throws Exception {
     try (ClusterFixture mounts = new ClusterFixture()) {
       Path mount = mounts.directory.resolve("regions");
       // The state stays in the test's directory, and the node does not poll.
@@ -37,11 +37,10 @@ class FirstStepsIT {
             '%s' "$@"
           }"""
               .formatted(mounts.stateOf(mount), Shell.REGIONFS);
-      for (ManualScript script : ManualScript.of("docs/getting-started.md")) {
-        script
-            .replacing("/mnt/regions", mount.toString())
-            .run(mounts.shell, mounts.directory, prelude);
-      }
+      ManualScript.of("docs/sharing-memory.md")
+          .get(0)
+          .replacing("/mnt/regions", mount.toString())
+          .run(mounts.shell, mounts.directory, prelude);
     }
   }
 }

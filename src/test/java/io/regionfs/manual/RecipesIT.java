@@ -2,7 +2,6 @@ package io.regionfs.manual;
 
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
-import io.regionfs.bucket.S3Server;
 import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
 import java.io.IOException;
@@ -10,17 +9,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The recipes of docs/recipes.md work as they are printed. */
+/** The recipes for shared memory and for existing checkpoints work as they are printed. */
 @Tag("full")
 class RecipesIT extends SharedCluster {
-  private static final List<String> HOSTS = List.of("alpha", "beta", "gamma");
+  private static final List<String> HOSTS = List.of("alpha", "beta");
   private static final String ON_HOST = "# on ";
 
   RecipesIT() {
@@ -30,38 +28,23 @@ class RecipesIT extends SharedCluster {
   @TestFactory
   Stream<DynamicTest> recipes(@TempDir Path root) throws IOException {
     makeWhatRecipesAssume(root);
-    return ManualScript.of("docs/recipes.md").stream()
+    // The first commands mount on one machine: FirstStepsIT runs them.
+    Stream<ManualScript> sharing = ManualScript.of("docs/sharing-memory.md").stream().skip(1);
+    return Stream.concat(sharing, ManualScript.of("docs/troubleshooting.md").stream())
         .map(recipe -> dynamicTest(recipe.heading(), () -> run(recipe, root)));
   }
 
   private static void makeWhatRecipesAssume(Path root) throws IOException {
-    Files.createDirectory(root.resolve("backup"));
-    Path train = Files.createDirectories(root.resolve("nfs/datasets/train"));
-    for (int i = 0; i < 10; i++) {
-      Files.writeString(train.resolve("sample-" + i), "sample " + i + "\n");
-    }
-    byte[] weights = new byte[4 << 20];
-    new Random(1).nextBytes(weights);
-    Path model = Files.createDirectories(root.resolve("nfs/models/llama"));
-    Files.write(model.resolve("model.safetensors"), weights);
     Path checkpoint = Files.createDirectories(root.resolve("nfs/runs/old/step-9000"));
-    Files.write(checkpoint.resolve("shard"), weights);
+    Files.write(checkpoint.resolve("shard"), new byte[4 << 20]);
     Files.createFile(checkpoint.resolve(".metadata"));
   }
 
   private void run(ManualScript recipe, Path root) throws Exception {
     Path directory = Files.createTempDirectory(root, "recipe");
-    Path project = Files.createDirectory(directory.resolve("project"));
-    Files.writeString(project.resolve("hello.c"), "int main(void) { return 0; }\n");
-    Files.writeString(project.resolve("Makefile"), "hello: hello.o\nclean:\n\trm -f hello *.o\n");
     String prelude =
         "host=1; regionfs() { '%s' exec $host -- '%s' \"$@\"; }"
             .formatted(Shell.TOP.resolve("scripts/cluster"), Shell.REGIONFS);
-    if (recipe.lines().stream().anyMatch(line -> line.contains("s3://"))) {
-      prelude +=
-          "\n%s; start_s3 nsenter --net --target %d"
-              .formatted(S3Server.shellFunctions(), cluster.pid(1));
-    }
     recipe.withLines(onThisCluster(recipe.lines(), root)).run(cluster.shell, directory, prelude);
   }
 
@@ -82,7 +65,7 @@ class RecipesIT extends SharedCluster {
         line = line.replaceAll("\\b" + HOSTS.get(i) + "\\b", "host-" + (i + 1));
       }
       result.add(
-          line.replaceAll("(?<![\\w/])/(nfs|backup)\\b", root + "/$1")
+          line.replaceAll("(?<![\\w/])/nfs\\b", root + "/nfs")
               .replace("/mnt/regions", cluster.mnt(host).toString()));
     }
     return result;

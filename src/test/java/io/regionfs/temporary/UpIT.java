@@ -188,9 +188,13 @@ class UpIT {
       assertThat(mounted.err()).containsPattern("gpu02: .*not empty");
       assertThat(hosts.traces()).isEmpty();
 
-      String manual = Files.readString(Shell.TOP.resolve("docs/getting-started.md"));
+      String manual = Files.readString(Shell.TOP.resolve("docs/sharing-memory.md"));
       int start = manual.indexOf("regionfs up ");
-      String commands = manual.substring(start, manual.indexOf("```", start));
+      String commands =
+          manual
+              .substring(start, manual.indexOf("```", start))
+              .replace("alpha", "gpu01")
+              .replace("beta", "gpu02");
       assertThat(hosts.on("login", "set -e\n" + commands).succeeded().out()).contains("hello\n");
       assertThat(hosts.shared.resolve("results/greeting")).hasContent("hello");
     }
