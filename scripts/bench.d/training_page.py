@@ -43,7 +43,7 @@ def with_disks(figures: Figures) -> list[str]:
     if "training_disk_50" not in figures:
         return []
     mark = " †" if has_lost_pages(figures, "disk_50") else ""
-    note = f"With [a disk cache](disk-cache.md), a data set of five times the lent memory, and a link of 50 Mbit/s{mark}:"
+    note = f"With [a disk cache](caching-reference.md#the-disk-cache), a data set of five times the lent memory, and a link of 50 Mbit/s{mark}:"
     return [note, table(["Way", *COSTS.values()], [
         [way.replace("_", ", "), *(number(round(figures[f"training_disk_50_{way}"][cost], 1)) for cost in COSTS)]
         for way in TRAINING_DISK_WAYS])]
@@ -67,7 +67,7 @@ def details(figures: Figures) -> list[str]:
 def loss(figures: Figures) -> list[str]:
     """A line of the README's table."""
     ratios = "; ".join(times(round(figures[f"training_{inputs}_unlimited"]["ratio"], 2)) for inputs in TRAINING_INPUTS)
-    return ["The training job above with a fast server: small and large data set", "the same job directly on the server", ratios]
+    return ["A training job with a fast server: small and large data set", "the same job directly on the server", ratios]
 
 
 def picture(figures: Figures) -> str:
