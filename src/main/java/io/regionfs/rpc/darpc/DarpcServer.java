@@ -10,8 +10,11 @@ import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -39,11 +42,9 @@ final class DarpcServer implements RpcServer {
   private final Set<ServerConnection> connections = ConcurrentHashMap.newKeySet();
   private final Object lock = new Object();
 
+  /** Each with its connections, and the hosts that these come from. */
   @GuardedBy("lock")
-  private final Map<ServerPoller, Integer> pollers = new HashMap<>();
-
-  @GuardedBy("lock")
-  private final Map<ServerConnection, ServerPoller> seats = new HashMap<>();
+  private final Map<ServerPoller, Map<ServerConnection, InetAddress>> pollers = new HashMap<>();
 
   private volatile boolean closing;
   private boolean closed; // guarded by this
@@ -108,26 +109,34 @@ final class DarpcServer implements RpcServer {
     }
   }
 
-  /** Chooses the poller with the fewest connections, or a new one. */
+  /**
+   * Chooses a poller, or starts one. The connections of one host are busy at the same time, so they
+   * avoid each other first, and then the pollers with the most connections.
+   */
   private ServerPoller seat(ServerConnection connection) throws IOException {
+    InetAddress host = ((InetSocketAddress) connection.getIdPriv().getDestination()).getAddress();
     synchronized (lock) {
-      ServerPoller chosen = null;
       boolean spreads = pollers.size() < options.pollers() && !DaemonThreads.areScarce();
-      int fewest = spreads ? 1 : options.sharing();
-      for (Map.Entry<ServerPoller, Integer> poller : pollers.entrySet()) {
-        if (poller.getValue() < fewest && !poller.getKey().failed()) {
-          chosen = poller.getKey();
-          fewest = poller.getValue();
-        }
-      }
+      int full = spreads ? 1 : options.sharing();
+      ServerPoller chosen =
+          pollers.entrySet().stream()
+              .filter(poller -> poller.getValue().size() < full && !poller.getKey().failed())
+              .min(Map.Entry.comparingByValue(bestFirstFor(host)))
+              .map(Map.Entry::getKey)
+              .orElse(null);
       if (chosen == null) {
         String name = "rpc-poller-" + pollers.size();
         chosen = new ServerPoller(connection.getIdPriv().getVerbs(), options, name);
       }
-      pollers.merge(chosen, 1, Integer::sum);
-      seats.put(connection, chosen);
+      pollers.computeIfAbsent(chosen, unused -> new HashMap<>()).put(connection, host);
       return chosen;
     }
+  }
+
+  private static Comparator<Map<ServerConnection, InetAddress>> bestFirstFor(InetAddress host) {
+    return Comparator.<Map<ServerConnection, InetAddress>>comparingInt(
+            seats -> Collections.frequency(seats.values(), host))
+        .thenComparingInt(Map::size);
   }
 
   private void releaseLater(ServerConnection connection) {
@@ -142,10 +151,7 @@ final class DarpcServer implements RpcServer {
       LOG.warn("could not free a client's connection", e);
     } finally {
       synchronized (lock) {
-        ServerPoller poller = seats.remove(connection);
-        if (poller != null) {
-          pollers.merge(poller, -1, Integer::sum);
-        }
+        pollers.values().forEach(seats -> seats.remove(connection));
         connections.remove(connection);
         lock.notifyAll();
       }

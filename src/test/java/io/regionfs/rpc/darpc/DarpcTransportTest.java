@@ -137,6 +137,26 @@ class DarpcTransportTest extends RpcContract {
   }
 
   @Test
+  void theClientsOfOneHostGetDifferentPollers() throws Exception {
+    RpcHandler handler =
+        (request, responder) ->
+            responder.reply(Reply.newBuilder().setDetail(Thread.currentThread().getName()).build());
+    DarpcOptions options = DarpcOptions.defaults();
+    InetAddress elsewhere = InetAddress.getByName("127.0.0.2");
+    List<String> pollers = new ArrayList<>();
+    try (DarpcTransport large = PlainTransports.of(options.sizedFor(24));
+        DarpcTransport other = new DarpcTransport(options, elsewhere, ClusterSecret.none(), false);
+        RpcServer server = large.serve(anyPort(), handler)) {
+      for (DarpcTransport host : List.of(large, other, large, other, other, large)) {
+        @SuppressWarnings("MustBeClosedChecker") // closed with the transport
+        RpcClient client = host.client(server.address());
+        pollers.add((host == large) + " " + client.call(request(5), LONG).getDetail());
+      }
+    }
+    assertThat(pollers).doesNotHaveDuplicates();
+  }
+
+  @Test
   void aReadOnlyHostGetsNoKeyOfItsCaller() throws Exception {
     try (RpcServer server = transport().serve(anyPort(), RpcContract::sendBytes);
         RpcClient client = transport().clientOfReadOnlyHost(server.address())) {
