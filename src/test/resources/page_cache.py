@@ -67,16 +67,25 @@ def refaults():
 
 
 def free(work):
-    """The kernel may reclaim pages, and a busy machine may lose its lease."""
+    """The kernel may reclaim pages, and a busy machine may lose its lease.
+
+    A file that is opened without a lease is not cached, so a gap in the node's lease spoils the first pass too.
+    """
     for _ in range(5):
+        until('the node has a lease', lambda: metric('cache_lease_age_seconds') > 0)
+        began = time.monotonic()
         work()
         recalls, reclaimed, before = metric('page_cache_recalls_total'), refaults(), cost()
         work()
         reads, moved = (now - then for now, then in zip(cost(), before))
-        if max(reads, moved / PAGE) <= refaults() - reclaimed:
+        pages = max(reads, moved / PAGE)
+        if pages <= refaults() - reclaimed:
             return
-        assert metric('page_cache_recalls_total') > recalls, f'{reads} reads, {moved} bytes'
-    raise AssertionError('no lease lasts')
+        lasted = metric('cache_lease_age_seconds') >= time.monotonic() - began
+        if lasted and metric('page_cache_recalls_total') == recalls:
+            time.sleep(2)  # each processor adds its last refaults to /proc/vmstat only once a second
+            assert pages <= refaults() - reclaimed, f'{reads} reads, {moved} bytes'
+    raise AssertionError('no lease lasts, or no page')
 
 
 def read_once():

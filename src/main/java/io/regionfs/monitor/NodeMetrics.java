@@ -228,6 +228,11 @@ public final class NodeMetrics {
         "Inodes whose attributes or directory entries this node has cached under a lease",
         metadata,
         MetadataClient::leasedInodes);
+    gauge(
+        "cache.lease.age.seconds",
+        "How long this node has been allowed to cache without a gap; 0 while a renewal is late",
+        metadata,
+        client -> client.leaseAgeNanos() / 1e9);
     gauge("nodes.up", "Living nodes of the cluster", peers, p -> p.count(true));
     gauge("nodes.down", "Nodes of the cluster that do not live", peers, p -> p.count(false));
     gauge(

@@ -579,6 +579,11 @@ public final class MetadataClient implements Metadata {
     return cache.size();
   }
 
+  /** How long this node has been allowed to cache without a gap; 0: it is not now. */
+  public long leaseAgeNanos() {
+    return cache.leaseAgeNanos();
+  }
+
   @Override
   public long leasedNanos(InodeId inode) {
     return commands.delegated().mayCache(inode) ? cache.leasedNanos() : cache.leasedNanos(inode);

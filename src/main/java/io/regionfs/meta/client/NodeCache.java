@@ -63,6 +63,9 @@ final class NodeCache {
   /** When the cache lease ends, by {@link Environment#nanos}. */
   private volatile long leaseEnd;
 
+  /** Since when it has lasted without a gap. */
+  private volatile long leaseStart;
+
   private volatile ForgetListener listener =
       new ForgetListener() {
         @Override
@@ -172,6 +175,11 @@ final class NodeCache {
   /** How long the lease is valid; 0: it has ended. */
   long leasedNanos() {
     return Math.max(0, leaseEnd - environment.nanos());
+  }
+
+  /** How long the lease has lasted without a gap; 0: it has ended. */
+  long leaseAgeNanos() {
+    return isHeld() ? environment.nanos() - leaseStart : 0;
   }
 
   /** Whether the answer to a question that is sent now could be cached. */
@@ -437,6 +445,7 @@ final class NodeCache {
     tellAll(); // first: what the listener has kept must not count as covered by the new lease
     synchronized (this) {
       store = noneOf(store.term());
+      leaseStart = environment.nanos();
       leaseEnd = end;
     }
   }

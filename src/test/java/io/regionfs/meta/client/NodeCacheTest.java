@@ -99,6 +99,19 @@ class NodeCacheTest {
   }
 
   @Test
+  void theAgeOfALeaseBeginsAnewOnlyAfterAGap() {
+    lease(1);
+    long afterFirst = System.nanoTime();
+    lease(1);
+    assertThat(System.nanoTime() - afterFirst).isLessThanOrEqualTo(cache.leaseAgeNanos());
+    cache.endLease();
+    assertThat(cache.leaseAgeNanos()).isZero();
+    long beforeSecond = System.nanoTime();
+    lease(1);
+    assertThat(cache.leaseAgeNanos()).isLessThanOrEqualTo(System.nanoTime() - beforeSecond);
+  }
+
+  @Test
   void aWholeListingKnowsWhichNamesThereAreNot() {
     CachedInode directory = new CachedInode();
     Name absent = Name.of("absent");
