@@ -119,6 +119,15 @@ final class CopyUps {
   }
 
   /**
+   * An original keeps the link that its copy has taken. For a count of 0 the kernel would refuse a
+   * link(2) that has found the original, and programs would take their open file for removed.
+   */
+  Attributes shown(Attributes file) {
+    boolean isCopied = file.links() == 0 && file.hasOrigin() && existingCopy(file.inode()) != null;
+    return isCopied ? file.withLinks(1) : file;
+  }
+
+  /**
    * Returns the ordinary inode that has taken the original's place. ENOENT if the original has lost
    * its name in another way, and EROFS if more than {@link #MOST_BYTES} would be copied.
    *

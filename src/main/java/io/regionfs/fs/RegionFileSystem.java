@@ -173,11 +173,15 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public Attributes attributes(InodeId inode) {
     try {
-      return withRoom(
+      return shown(
           directories.orRemoved(inode, () -> attributes.merged(metadata.attributes(inode))));
     } catch (FsException e) {
       throw inodes.orStale(inode, e);
     }
+  }
+
+  private Attributes shown(Attributes inode) {
+    return copyUps.shown(withRoom(inode));
   }
 
   /**
@@ -222,10 +226,10 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public Attributes setAttributes(InodeId inode, AttributeChange change, Caller caller) {
     try {
-      return withRoom(directories.told(attributes.change(inode, change, caller)));
+      return shown(directories.told(attributes.change(inode, change, caller)));
     } catch (FsException e) {
       if (copyUps.cures(e, inode)) {
-        return changeCopy(metadata.attributes(inode), change, caller);
+        return shown(changeCopy(metadata.attributes(inode), change, caller));
       }
       return directories.change(inode, change, inodes.orStale(inode, e));
     } finally {

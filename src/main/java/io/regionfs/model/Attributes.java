@@ -120,6 +120,10 @@ public record Attributes(
     return isSealed() && home().equals(NodeId.NONE);
   }
 
+  public Attributes withLinks(int count) {
+    return new Attributes(identity, access, count, stat, atime, storage);
+  }
+
   public Attributes withAtime(Instant time) {
     return new Attributes(identity, access, links, stat, time, storage);
   }

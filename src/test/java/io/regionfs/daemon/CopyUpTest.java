@@ -181,6 +181,24 @@ class CopyUpTest {
     }
   }
 
+  @Test
+  void anOpenOriginalKeepsItsLinkWhenItIsCopiedButNotWhenItIsRemoved() {
+    TestCache.write(origin.resolve("removed"), 10, 1);
+    byte[] unused = importData(10);
+    InodeId copied = data(first).inode();
+    InodeId removed = cache.inode(first, "removed");
+    try (OpenFile unusedCopied = cache.open(first, "data");
+        OpenFile unusedRemoved = cache.open(first, "removed")) {
+      openToWrite(second, copied, O_RDWR);
+      second.files().unlink(cache.top, Name.of("removed"));
+
+      var mode = new AttributeChange(0600, null, null, null, null, null);
+      assertThat(first.files().attributes(copied).links()).isOne();
+      assertThat(first.files().setAttributes(copied, mode, CALLER).links()).isOne();
+      assertThat(first.files().attributes(removed).links()).isZero();
+    }
+  }
+
   private static LockRequest flock(long owner, Kind kind) {
     return new LockRequest(owner, true, kind, 0, Long.MAX_VALUE, CALLER.pid());
   }

@@ -86,6 +86,26 @@ class PrivateCopyIT {
 
   @Test
   @Tag("full")
+  void programsOfOneHostLinkAFileAtOnce() throws Exception {
+    try (ClusterFixture cluster = ClusterFixture.asUser(2, "after-6.8")) {
+      cluster.shell.run("install", "-d", "-o", "nobody", cluster.directory + "/work").succeeded();
+      String script =
+          """
+          mkdir origin; for n in $(seq 20); do head -c 300000 /dev/urandom >origin/$n; done
+          $R cache add --writable origin $one >/dev/null
+          for n in $(seq 20); do
+            started=
+            for name in a b c; do link $one/$n $one/$n.$name & started="$started $!"; done
+            for job in $started; do wait $job; done
+          done
+          stat -c %h $one/* $two/* | uniq -c
+          """;
+      assertThat(onHost(cluster, cluster.directory + "/work", script).strip()).isEqualTo("160 4");
+    }
+  }
+
+  @Test
+  @Tag("full")
   void theNextJobFindsTheChangesOnTopOfTheOrigin() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       Shell.Result first =
