@@ -111,9 +111,11 @@ public record NameFinder(
     }
   }
 
+  /** Not of the root: a user who persists a cache's directory asks for just its changes. */
   private void warnOfOrigin(String directory) {
     if (caches.add(directory)
-        && (directory.isEmpty() || !caches.contains(FileNames.parent(directory)))) {
+        && !directory.isEmpty()
+        && !caches.contains(FileNames.parent(directory))) {
       progress.warning(directory, "it " + Caches.ONLY_NEW_FILES);
     }
   }

@@ -115,7 +115,7 @@ class PrivateCopyIT {
               $rule origin $seed origin; cp -a origin plain
               job --hosts gpu01,gpu02 --persist data=target 'ssh gpu02 $rule change 1$seed $PWD/plain /tmp/m/data'
               """);
-      assertThat(first.err()).contains("has no generations yet");
+      assertThat(first.err()).contains("has no generations yet").doesNotContain("shows an origin");
       Shell.Result second =
           inJobs(
               hosts,
