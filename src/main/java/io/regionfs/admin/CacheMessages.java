@@ -87,6 +87,7 @@ public final class CacheMessages {
    * @param commonParent of the origin and the targets of those links; null if no target exists
    * @param unidentified a file that the origin does not tell from others with its size and times,
    *     and that is therefore loaded again; null: there is none
+   * @param hiddenChanges null: there are none
    */
   public record Import(
       String origin,
@@ -104,8 +105,16 @@ public final class CacheMessages {
       @Nullable Long listed,
       @Nullable Long linksOut,
       @Nullable String commonParent,
-      @Nullable String unidentified)
+      @Nullable String unidentified,
+      @Nullable HiddenChanges hiddenChanges)
       implements Json.Sparse {}
+
+  /**
+   * The names that have changed at the origin since a program's copy or removal has hidden them.
+   *
+   * @param paths of the first few, at the origin
+   */
+  public record HiddenChanges(long count, List<String> paths) {}
 
   /** Removes the files of a cache for some seconds. */
   public record Remove(long directory) {}

@@ -224,7 +224,11 @@ public record CacheControl(
         state.getListed() == 0 ? null : state.getListed(),
         state.getLinksOut() == 0 ? null : state.getLinksOut(),
         state.getCommonParent().isEmpty() ? null : state.getCommonParent(),
-        state.getUnidentified().isEmpty() ? null : state.getUnidentified());
+        state.getUnidentified().isEmpty() ? null : state.getUnidentified(),
+        state.getHiddenChanges() == 0
+            ? null
+            : new CacheMessages.HiddenChanges(
+                state.getHiddenChanges(), List.copyOf(state.getHiddenPathsList())));
   }
 
   CacheMessages.Removed remove(CacheMessages.Remove request) {

@@ -155,7 +155,12 @@ public interface Metadata extends AutoCloseable {
    *
    * @param known how many the caller has already
    */
-  List<String> hiddenNames(InodeId directory, int known);
+  List<HiddenName> hiddenNames(InodeId directory, int known);
+
+  /**
+   * @param version the change time at the origin of what the name showed, in nanoseconds
+   */
+  record HiddenName(String name, long version) {}
 
   /**
    * How many files below the directory show an origin's file of a writable cache that has changed

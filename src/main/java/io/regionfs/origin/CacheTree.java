@@ -200,20 +200,24 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
     return all;
   }
 
-  /** The names that programs have taken from the origin's entries of a writable cache. */
-  Set<String> hiddenNames(InodeId directory) {
-    List<String> names = new ArrayList<>();
+  /**
+   * The names that programs have taken from the origin's entries of a writable cache, each with the
+   * {@link Version#ctime} that it showed.
+   */
+  Map<String, Long> hiddenNames(InodeId directory) {
+    Map<String, Long> names = new HashMap<>();
     try {
-      List<String> page;
+      List<Metadata.HiddenName> page;
       do {
         page = metadata.hiddenNames(directory, names.size());
-      } while (names.addAll(page));
+        page.forEach(hidden -> names.put(hidden.name(), hidden.version()));
+      } while (!page.isEmpty());
     } catch (FsException e) {
       if (e.errno() != Errno.EOPNOTSUPP) { // no name is hidden before an upgrade has ended
         throw e;
       }
     }
-    return Set.copyOf(names);
+    return names;
   }
 
   /** Whether a directory of the origin is still there. Programs can remove a writable cache's. */

@@ -80,6 +80,13 @@ final class ImportProgress {
     }
   }
 
+  synchronized void hiddenChange(String shownPath) {
+    state.setHiddenChanges(state.getHiddenChanges() + 1);
+    if (state.getHiddenChanges() <= MOST_REMARKS) {
+      state.addHiddenPaths(shownPath);
+    }
+  }
+
   /** Of an import that fails before its first change, the last remark says why. */
   synchronized void failed(String shownPath, String why) {
     state.setFailed(state.getFailed() + 1);

@@ -1,8 +1,10 @@
 package io.regionfs.origin;
 
 import io.regionfs.archive.Exclusions;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.Name;
+import io.regionfs.origin.CacheTree.Present;
 import io.regionfs.origin.OriginTree.Found;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.NativeText;
@@ -13,6 +15,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -74,6 +77,37 @@ final class OriginScan {
       }
     }
     return new Result(shown, refused);
+  }
+
+  /**
+   * Tells the progress which of these names have changed since programs have hidden them.
+   *
+   * @param hidden as from {@link CacheTree#hiddenNames}
+   * @param present in the cache's directory
+   */
+  void reportHiddenChanges(
+      String directory, List<String> names, Map<String, Long> hidden, Map<String, Present> present)
+      throws IOException {
+    List<String> admitted = names.stream().filter(name -> admitOrReport(directory, name)).toList();
+    find(directory, admitted, any -> true, new ArrayList<>())
+        .forEach(
+            (name, found) -> {
+              if (!Objects.equals(hidden.get(name), Version.of(found.stat()).ctime())
+                  && !isFetched(present.get(name), found.stat())) {
+                progress.hiddenChange(origin.shown(OriginDirectory.join(directory, name)));
+              }
+            });
+  }
+
+  /** Whether the user has copied the origin's present version into the cache, with its time. */
+  private boolean isFetched(@Nullable Present present, FileStat atOrigin) {
+    if (present == null) {
+      return false;
+    }
+    Attributes own = present.attributes();
+    return (atOrigin.isDirectory() || own.size() == atOrigin.size())
+        && own.mtime().equals(atOrigin.modified())
+        && !(origin.hasChangeTimes() && own.ctime().isBefore(atOrigin.changed()));
   }
 
   private boolean admitOrReport(String directory, String name) {

@@ -166,12 +166,15 @@ final class TreeImport {
     try (listing) {
       Map<String, Present> present = tree.list(directory);
       Set<String> listed = new LinkedHashSet<>(listing.names());
-      if (changes.writable()) {
-        listed.removeAll(tree.hiddenNames(directory));
-      }
+      Map<String, Long> hidden = changes.writable() ? tree.hiddenNames(directory) : Map.of();
+      List<String> covered = listed.stream().filter(hidden::containsKey).toList();
+      listed.removeAll(hidden.keySet());
       Deque<Step> left = new ConcurrentLinkedDeque<>();
       for (List<String> names : batches(List.copyOf(listed))) {
         left.add(() -> importNames(directory, path, names, present));
+      }
+      for (List<String> names : batches(covered)) {
+        left.add(() -> scan.reportHiddenChanges(path, names, hidden, present));
       }
       List<String> gone = present.keySet().stream().filter(not(listed::contains)).toList();
       for (List<String> names : batches(gone)) { // first, for the room that they free in a quota

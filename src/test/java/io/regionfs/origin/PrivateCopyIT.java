@@ -106,6 +106,34 @@ class PrivateCopyIT {
 
   @Test
   @Tag("full")
+  void aRefreshNamesTheOriginsChangesThatCopiesAndRemovalsHide() throws Exception {
+    try (ClusterFixture cluster = ClusterFixture.asUser(2, "after-6.8")) {
+      cluster.shell.run("install", "-d", "-o", "nobody", cluster.directory + "/work").succeeded();
+      asUser(
+          cluster,
+          """
+          mkdir origin; for name in opened locked removed same; do echo old >origin/$name; done
+          $R cache add --writable origin $one
+          : <>$one/opened; flock $two/locked true; rm $one/removed; echo own >$one/same
+          $R cache refresh $one 2>said; [ ! -s said ]
+          for name in opened locked removed; do echo new >origin/$name; done
+          """);
+      cluster.cluster("kill", "meta").succeeded();
+      cluster.cluster("start", "meta").succeeded();
+      String script =
+          """
+          $R cache refresh $one 2>&1 | grep -oE 'changes to [0-9]+ files|origin/[a-z]+' | sort
+          cp -a origin/opened origin/locked origin/removed $two
+          $R cache refresh $one 2>&1 >/dev/null; cat $one/opened
+          """;
+      assertThat(onHost(cluster, cluster.directory + "/work", script).lines())
+          .containsExactly(
+              "changes to 3 files", "origin/locked", "origin/opened", "origin/removed", "new");
+    }
+  }
+
+  @Test
+  @Tag("full")
   void theNextJobFindsTheChangesOnTopOfTheOrigin() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       Shell.Result first =

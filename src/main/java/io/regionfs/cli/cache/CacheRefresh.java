@@ -43,6 +43,9 @@ record CacheRefresh(Importer importer, MountedPath top) {
     if (done.unidentified() != null) {
       err.println(unidentified(done.unidentified(), changes));
     }
+    if (done.hiddenChanges() != null) {
+      warnOf(done.hiddenChanges(), err);
+    }
     err.flush();
     String shown =
         done.failed() > 0
@@ -65,6 +68,18 @@ record CacheRefresh(Importer importer, MountedPath top) {
                   : "then run 'regionfs cache refresh'"));
     }
     return ExitCodes.DONE;
+  }
+
+  private static void warnOf(CacheMessages.HiddenChanges hidden, PrintWriter err) {
+    err.println(
+        ("warning: the cache hides the origin's changes to %s that a program had opened for"
+                + " writing, locked, changed or removed. To get the new version, copy it from the"
+                + " origin with 'cp -a':")
+            .formatted(Counts.files(hidden.count())));
+    hidden.paths().forEach(path -> err.println("  " + path));
+    if (hidden.count() > hidden.paths().size()) {
+      err.println("  and " + Counts.format(hidden.count() - hidden.paths().size()) + " more");
+    }
   }
 
   private String unidentified(String file, boolean refreshes) {

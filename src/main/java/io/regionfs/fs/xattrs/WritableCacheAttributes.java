@@ -66,9 +66,9 @@ record WritableCacheAttributes(Metadata metadata) {
   }
 
   private NewNamesPage hiddenNames(InodeId directory, int known) {
-    List<String> names = metadata.hiddenNames(directory, known);
+    List<Metadata.HiddenName> names = metadata.hiddenNames(directory, known);
     return new NewNamesPage(
-        names.stream().map(name -> new NewNamesPage.Entry(name, 0)).toList(),
+        names.stream().map(hidden -> new NewNamesPage.Entry(hidden.name(), 0)).toList(),
         names.isEmpty() ? 0 : known + names.size());
   }
 }

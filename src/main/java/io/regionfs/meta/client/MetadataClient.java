@@ -40,6 +40,7 @@ import io.regionfs.proto.EvictingDirectory;
 import io.regionfs.proto.FileCountsQuery;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.FilesAtQuery;
+import io.regionfs.proto.HiddenNameList;
 import io.regionfs.proto.HiddenNamesQuery;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.ListQuery;
@@ -225,11 +226,15 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
-  public List<String> hiddenNames(InodeId directory, int known) {
+  public List<HiddenName> hiddenNames(InodeId directory, int known) {
     var query = HiddenNamesQuery.newBuilder().setDirectory(directory.value()).setKnown(known);
-    return ask(Query.newBuilder().setHiddenNames(query)).getNames().getNamesList().stream()
-        .map(name -> name.toString(StandardCharsets.ISO_8859_1))
-        .toList();
+    HiddenNameList page = ask(Query.newBuilder().setHiddenNames(query)).getHiddenNames();
+    List<HiddenName> names = new ArrayList<>();
+    for (int i = 0; i < page.getNamesCount(); i++) {
+      String name = page.getNames(i).toString(StandardCharsets.ISO_8859_1);
+      names.add(new HiddenName(name, page.getVersions(i)));
+    }
+    return names;
   }
 
   @Override

@@ -8,7 +8,6 @@ import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.HiddenNamesQuery;
-import io.regionfs.proto.NameList;
 import io.regionfs.proto.NewerFiles;
 import io.regionfs.proto.NewerFilesQuery;
 import io.regionfs.proto.Reply;
@@ -31,13 +30,14 @@ final class CacheQueries {
 
   static Reply hiddenNames(Inodes inodes, HiddenNamesQuery query) {
     List<ByteString> all = inodes.hiddenNames().of(query.getDirectory());
-    NameList.Builder page = NameList.newBuilder();
-    int bytes = 0;
-    for (int i = Math.max(0, query.getKnown()); i < all.size() && bytes < PAGE_BYTES; i++) {
-      page.addNames(all.get(i));
-      bytes += all.get(i).size() + SEPARATOR_BYTES;
+    int first = Math.max(0, query.getKnown());
+    int end = first;
+    for (int bytes = 0; end < all.size() && bytes < PAGE_BYTES; end++) {
+      bytes += all.get(end).size() + SEPARATOR_BYTES;
     }
-    return Reply.newBuilder().setNames(page).build();
+    return Reply.newBuilder()
+        .setHiddenNames(inodes.hiddenNames().list(query.getDirectory(), first, end))
+        .build();
   }
 
   static Reply newerFiles(Inodes inodes, NewerFilesQuery query) {

@@ -37,7 +37,7 @@ public final class CacheWrites {
   private final QuotaCommands quotas;
 
   /** What {@link HiddenNames} gets if a command succeeds. */
-  public record Hiding(Directory directory, List<ByteString> names) {}
+  public record Hiding(Directory directory, List<ByteString> names, long version) {}
 
   public CacheWrites(Inodes inodes, QuotaCommands quotas) {
     this.inodes = inodes;
@@ -90,7 +90,8 @@ public final class CacheWrites {
       if (!allowed || moves) {
         throw readOnly();
       }
-      hiding = new Hiding(inodes.directory(name.directory()), List.of(entry.name()));
+      long version = inodes.of(entry).btime();
+      hiding = new Hiding(inodes.directory(name.directory()), List.of(entry.name()), version);
     }
     return hiding;
   }
@@ -113,7 +114,8 @@ public final class CacheWrites {
           case REMOVE_XATTR -> Acl.isName(changeable(operation.getRemoveXattr().getName()));
           default -> throw readOnly();
         };
-    return new Hiding(directory, setsRights ? List.of(HiddenNames.OWN_RIGHTS) : List.of());
+    List<ByteString> names = setsRights ? List.of(HiddenNames.OWN_RIGHTS) : List.of();
+    return new Hiding(directory, names, HiddenNames.NO_VERSION);
   }
 
   private static boolean setsRights(SetAttributes set) {
@@ -157,7 +159,7 @@ public final class CacheWrites {
     }
     inodes.touch(parent);
     parent.changed(now);
-    inodes.hide(parent, List.of(entry.name()));
+    inodes.hide(parent, List.of(entry.name()), original.btime());
     return FixedReplies.DONE;
   }
 

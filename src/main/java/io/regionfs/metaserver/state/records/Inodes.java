@@ -99,8 +99,8 @@ public final class Inodes {
   }
 
   /** Notes that a program has changed a cache's directory, and adds to its {@link HiddenNames}. */
-  public void hide(Directory directory, List<ByteString> names) {
-    hiddenNames.add(directory.id, names);
+  public void hide(Directory directory, List<ByteString> names, long version) {
+    hiddenNames.add(directory.id, names, version);
     newInCaches.onChanged(directory);
   }
 
