@@ -93,11 +93,20 @@ class PrivateCopyIT {
           """
           mkdir origin; for n in $(seq 20); do head -c 300000 /dev/urandom >origin/$n; done
           $R cache add --writable origin $one >/dev/null
-          for n in $(seq 20); do
-            started=
-            for name in a b c; do link $one/$n $one/$n.$name & started="$started $!"; done
-            for job in $started; do wait $job; done
-          done
+          /usr/bin/python3 - $one <<'END'
+          import os, sys, threading
+          from concurrent.futures import ThreadPoolExecutor
+          together = threading.Barrier(3, timeout=60)
+          def link(source: str, name: str) -> None:
+              together.wait()
+              os.link(source, f"{source}.{name}")
+          with ThreadPoolExecutor(3) as threads:
+              for n in range(1, 21):
+                  source = f"{sys.argv[1]}/{n}"
+                  if n % 2:  # the original outlives its copying
+                      os.open(source, os.O_RDONLY)
+                  list(threads.map(link, [source] * 3, "abc"))
+          END
           stat -c %h $one/* $two/* | uniq -c
           """;
       assertThat(onHost(cluster, cluster.directory + "/work", script).strip()).isEqualTo("160 4");

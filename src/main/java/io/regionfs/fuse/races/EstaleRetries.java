@@ -106,13 +106,27 @@ public final class EstaleRetries {
     Retry retry = current(in.thread());
     boolean again =
         (retry != null && retry.opcode == opcode && !retry.done) || calls.isRepeating(in.thread());
-    if (again && in.thread() != 0 && (isAboutNames(opcode) || isDirectory(in.node()))) {
+    if (again
+        && !wasIgnored(retry, opcode)
+        && in.thread() != 0
+        && (isAboutNames(opcode) || isDirectory(in.node()))) {
       done(in.thread(), opcode);
       calls.end(in.thread());
       return refusal;
     }
     begin(in.thread(), opcode);
     return new FsException(Errno.ESTALE, "gone since it was looked up", refusal);
+  }
+
+  /**
+   * With fs.protected_hardlinks, link(2) checks the permissions of its source, and for the owner
+   * goes on after ESTALE. A repeated call would have looked the source up. Source: may_linkat().
+   */
+  private static boolean wasIgnored(@Nullable Retry retry, int opcode) {
+    return opcode == Opcode.LINK
+        && retry != null
+        && retry.opcode == Opcode.GETATTR
+        && retry.found == null;
   }
 
   /**
