@@ -182,6 +182,7 @@ class CopyUpTest {
   }
 
   @Test
+  @SuppressWarnings("try") // the files only have to be open
   void anOpenOriginalKeepsItsLinkWhenItIsCopiedButNotWhenItIsRemoved() {
     TestCache.write(origin.resolve("removed"), 10, 1);
     byte[] unused = importData(10);
