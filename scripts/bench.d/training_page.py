@@ -43,7 +43,8 @@ def with_disks(figures: Figures) -> list[str]:
     if "training_disk_50" not in figures:
         return []
     mark = " †" if has_lost_pages(figures, "disk_50") else ""
-    note = f"With [a disk cache](caching-reference.md#the-disk-cache), a data set of five times the lent memory, and a link of 50 Mbit/s{mark}:"
+    cache = "[a disk cache](caching-reference.md#the-disk-cache)"
+    note = f"With {cache}, a data set of five times the lent memory, and a link of 50 Mbit/s{mark}:"
     return [note, table(["Way", *COSTS.values()], [
         [way.replace("_", ", "), *(number(round(figures[f"training_disk_50_{way}"][cost], 1)) for cost in COSTS)]
         for way in TRAINING_DISK_WAYS])]
