@@ -47,7 +47,7 @@ final class GatedFabric implements InvocationHandler {
     Object[] arguments = given == null ? new Object[0] : given.clone();
     if (method.getName().equals("clear")) {
       bytes = 0;
-    } else if (method.getName().matches("read|write|writePart")) {
+    } else if (method.getName().matches("read|readPart|write|writePart")) {
       bytes += (Integer) arguments[4];
     } else if (peer != null && arguments.length > 0 && arguments[0] instanceof Batch batch) {
       GatedFabric counted = (GatedFabric) Proxy.getInvocationHandler(batch);
