@@ -78,7 +78,10 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   /** False keeps write-backs from the bytes that are fetched ahead. */
   boolean announcesWriteBacks = true;
 
-  private final TwinEvictor memory = new TwinEvictor(SystemEnvironment.ofProcess(), 1 << 20);
+  /** Has room for all pages, because the evictor's thread is none of the model's. */
+  private final TwinEvictor memory =
+      new TwinEvictor(SystemEnvironment.ofProcess(), 256L * PageRequest.PAGE);
+
   private final InodePages twins = new InodePages(INODE, memory);
   private final Region region = fake(Region.class, this::serve);
   private final OpenFile reader = fake(OpenFile.class, this::serve);
