@@ -12,8 +12,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Applies the rules of "Which generation a job resumes from" in docs/checkpoints.md to one look at a
- * directory. Decision 62 has the reasons for their details.
+ * Applies the rules of "Which generation a job resumes from" in docs/checkpoints.md to one look at
+ * a directory. Decision 62 has the reasons for their details.
  */
 final class SaveRules {
   private final Changes changes;
