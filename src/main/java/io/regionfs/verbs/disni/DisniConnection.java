@@ -228,7 +228,24 @@ final class DisniConnection implements Connection {
       throw TransferException.beforePosting(Reason.TIMED_OUT, "waiting to post to " + peer);
     }
     try {
-      awaitRoom(mine);
+      if (!postAndUnlock(mine, nanos)) {
+        stop(null, Reason.DISCONNECTED, "the send queue stayed full");
+        throw TransferException.beforePosting(
+            Reason.TIMED_OUT, "send queue to " + peer + " stayed full");
+      }
+    } catch (IOException e) {
+      stop(mine, Reason.DISCONNECTED, "the device took no more work: " + e.getMessage());
+    }
+    sendQueue.sendPosted();
+  }
+
+  /** Returns false if the send queue has had no room until the batch's deadline. */
+  private boolean postAndUnlock(DisniBatch mine, long nanos)
+      throws IOException, TransferException, InterruptedException {
+    try {
+      if (!awaitRoom(mine)) {
+        return false;
+      }
       if (closing.get()) {
         throw TransferException.beforePosting(
             Reason.DISCONNECTED, closedBecause + " (peer " + peer + ")");
@@ -239,13 +256,11 @@ final class DisniConnection implements Connection {
       posting = mine;
       sendQueue.post(mine, sequence);
       postOwedHeartbeat();
-    } catch (IOException e) {
-      stop(mine, Reason.DISCONNECTED, "the device took no more work: " + e.getMessage());
+      return true;
     } finally {
       posting = null;
       postLock.unlock();
     }
-    sendQueue.sendPosted();
   }
 
   private boolean awaitPostLock(DisniBatch mine) throws InterruptedException {
@@ -260,9 +275,9 @@ final class DisniConnection implements Connection {
 
   /**
    * Waits until the send queue has room for the batch and a heartbeat that is owed. The caller
-   * holds the post lock.
+   * holds the post lock. Returns false at the batch's deadline.
    */
-  private void awaitRoom(DisniBatch mine) throws TransferException, InterruptedException {
+  private boolean awaitRoom(DisniBatch mine) throws InterruptedException {
     int operations = mine.requests();
     if (owesHeartbeat) {
       operations = Math.min(operations + heartbeat.batch().requests(), inFlight.depth());
@@ -271,9 +286,7 @@ final class DisniConnection implements Connection {
       checkInterrupt(mine);
       long left = mine.deadline.left();
       if (left <= 0) {
-        stop(null, Reason.DISCONNECTED, "the send queue stayed full");
-        throw TransferException.beforePosting(
-            Reason.TIMED_OUT, "send queue to " + peer + " stayed full");
+        return false;
       }
       inFlight.roomWaiter(Thread.currentThread());
       if (!inFlight.hasRoom(operations) && !closing.get()) {
@@ -281,6 +294,7 @@ final class DisniConnection implements Connection {
       }
       inFlight.roomWaiter(null);
     }
+    return true;
   }
 
   private void awaitEnd(DisniBatch mine) throws InterruptedException {
@@ -382,8 +396,11 @@ final class DisniConnection implements Connection {
    * </ul>
    *
    * <p>Completions that the device still delivers find no batch.
+   *
+   * <p>The caller must not hold the post lock, which the first call needs.
    */
   private void stop(@Nullable DisniBatch culprit, Reason reason, String detail) {
+    assert !postLock.isHeldByCurrentThread();
     if (!closing.compareAndSet(false, true)) {
       awaitStopped();
       return;
@@ -489,13 +506,19 @@ final class DisniConnection implements Connection {
         return;
       }
       try {
-        postOwedHeartbeat();
+        postHeartbeatAndUnlock();
       } catch (IOException e) {
         stop(batch, Reason.DISCONNECTED, "the device took no heartbeat: " + e.getMessage());
-      } finally {
-        postLock.unlock();
       }
       sendQueue.sendPosted();
+    }
+  }
+
+  private void postHeartbeatAndUnlock() throws IOException {
+    try {
+      postOwedHeartbeat();
+    } finally {
+      postLock.unlock();
     }
   }
 
