@@ -25,7 +25,7 @@ def section(figures: Figures) -> list[str]:
          number(values["tmpfs_s"])]
         for row, values in measured(figures, 0).items()]
     note = (
-        "An ordinary user's programs map files of another host, [under a memory limit](benchmarks.md#the-memory-benchmark). "
+        "An ordinary user's programs map files of another host, [under a memory limit](contributing/benchmarks.md#the-memory-benchmark). "
         "*Failed* means that the program got a wrong result, was killed, or stalled.")
     head = ["Program", "RegionFS, s", "MooseFS, s", "Speed-up", *(f"With {delay} µs of latency" for delay in DELAYS if delay),
             "Bytes on the wire for a useful one: RegionFS; MooseFS", "`/dev/shm` without a limit, s"]

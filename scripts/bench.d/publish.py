@@ -283,7 +283,7 @@ def jobs(rows: Sequence[Row]) -> list[str]:
     if not cells:
         return []
     note = (
-        "All hosts work in one directory. [The chart](peers.svg) compares these times with the rivals', which run with their "
+        "All hosts work in one directory. [The chart](../peers.svg) compares these times with the rivals', which run with their "
         "defaults, or without caches if they get a job wrong otherwise.")
     clusters = [cluster for cluster in JOB_CLUSTERS if any(f"jobs_{cluster}_{job}" in cells for job in JOBS)]
     return ["## Jobs of several hosts", note, table(
@@ -298,7 +298,7 @@ def programs(rows: Sequence[Row]) -> list[str]:
         if "peer" in row.values and not row.name.startswith("jobs_") and (row.speed_up < 1 or row.name in ALWAYS_SHOWN):
             units.setdefault(HEADINGS.get(row.unit, row.unit), []).append(
                 [row.workload, row.figure("regionfs"), row.figure(row.values["peer"]), times(row.speed_up)])
-    note = "These tables have root's losses and some gains. [The chart](peers.svg) has all workloads."
+    note = "These tables have root's losses and some gains. [The chart](../peers.svg) has all workloads."
     return ["## Programs and transfers", note, *(
         table(["Workload", f"RegionFS, {unit}", f"Fastest rival, {unit}", "Speed-up"], lines) for unit, lines in units.items())]
 
@@ -360,7 +360,8 @@ def publish(files: Sequence[Path], top: Path) -> None:
     figures = figures_of(parts)
     rows = rows_of(figures)
     groups = compare(rows)
-    performance, benchmarks, readme = top / "docs/performance.md", top / "docs/benchmarks.md", top / "README.md"
+    performance, readme = top / "docs/performance.md", top / "README.md"
+    benchmarks = top / "docs/contributing/benchmarks.md"
     texts = {
         top / STORE: json.dumps(parts, indent=1) + "\n",
         performance: with_figures(performance, overview(figures, groups)),

@@ -53,11 +53,11 @@ def with_disks(figures: Figures) -> list[str]:
 def section(figures: Figures) -> list[str]:
     note = (
         "[The example job](examples/training) resumes on four hosts and trains for four epochs, "
-        "[in three ways](benchmarks.md#the-training-benchmark). The time runs from its submission to its end, when the last "
+        "[in three ways](contributing/benchmarks.md#the-training-benchmark). The time runs from its submission to its end, when the last "
         "checkpoint is on the server. Each figure is from one run. Where RegionFS is slower than the direct way, "
         "[its start](#what-limits-the-speed) is the main cause. *Bytes read* compares what the server has sent to RegionFS with "
         "the inputs and the checkpoint to resume from. A † marks a case whose direct job "
-        "[has lost cached pages](benchmarks.md#the-training-benchmark), which favours RegionFS.")
+        "[has lost cached pages](contributing/benchmarks.md#the-training-benchmark), which favours RegionFS.")
     return ["## A training job", note, speed_ups(figures), *with_disks(figures)]
 
 

@@ -19,7 +19,7 @@ def latency(figures: Figures) -> list[str]:
         for row, label in LATENCY.items() for delay in DELAYS if (name := f"latency_{row}_{delay}us") in figures]
     note = (
         "An ordinary user of Linux 6.8 reads and writes another host's file in sequence, with a cold cache. "
-        "The [latency](benchmarks.md#latency-and-older-kernels) is added to each round trip.")
+        "The [latency](contributing/benchmarks.md#latency-and-older-kernels) is added to each round trip.")
     head = ["Program", "Latency", "RegionFS, MB/s", "MooseFS, MB/s", "Speed-up"]
     return ["## Transfers with latency", note, table(head, lines)] if lines else []
 

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The layer map of docs/architecture.md as tests: change both together. */
+/** The layer map of docs/contributing/architecture.md as tests: change both together. */
 @Tag("slow")
 class ArchitectureTest {
   private static final String BASE = "io.regionfs.";

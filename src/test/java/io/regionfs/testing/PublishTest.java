@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 @SuppressWarnings("NullAway.Init") // JUnit sets the directory
 class PublishTest {
   private static final String PAGE = "docs/performance.md";
-  private static final String DETAILS = "docs/benchmarks.md";
+  private static final String DETAILS = "docs/contributing/benchmarks.md";
   private static final String README = "README.md";
   private static final String CHART = "docs/peers.svg";
   private static final String TRAINING = "docs/training.svg";
