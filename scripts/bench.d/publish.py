@@ -228,31 +228,6 @@ def losses(figures: Figures, groups: Groups) -> str:
          times(figures["scaling_checkpoint_8"]["ratio"])]])
 
 
-def alternatives(figures: Figures) -> list[str]:
-    """Each use as an ordinary user, against what that user would do instead."""
-
-    def memory(*flows: str) -> str:
-        ours, plain = (sum(figures[f"uses_{flow}_{USER}"][key] for flow in flows) for key in ("regionfs_MiB", "tmpfs_MiB"))
-        return f"{ours / plain:.1f}×"
-
-    note = (
-        "These are an ordinary user's figures. Above 1×, RegionFS is faster than what that user would do instead. "
-        "A plain copy wins on a fast link. It loses when many hosts share one server's link, as in the second row.")
-    return ["## Against plain copies", note, table(["Use", "Instead", "Speed", "Memory"], [
-        ["Send weights to a host, and map them", "a copy into its `/dev/shm`", use(figures, "weights"),
-         f"{memory('weights')} the file on each host"],
-        ["Read weights on eight hosts, at 100 Mbit/s each", "each copies from one server",
-         times(figures["scaling_weights_8"]["ratio"]), ""],
-        ["One program reads a loaded cache, shuffled: first and second epoch", "a finished copy in each host's `/dev/shm`",
-         f"{use(figures, 'cache_epoch')}; {use(figures, 'cache_epoch_again')}",
-         "the data set once in the cluster, and what each host has read in its page cache"],
-        ["Write a checkpoint", "`/dev/shm`", use(figures, "checkpoint_write"),
-         f"{memory('checkpoint_write')} the file; {memory('checkpoint_write', 'checkpoint_read')} once it is read"],
-        ["Send it to a bucket from eight hosts, at 100 Mbit/s each", "rclone on each host",
-         times(figures["scaling_checkpoint_8"]["ratio"]), ""]]),
-        "![Seconds against the number of hosts on limited links, for weights and for checkpoints](scaling.svg)"]
-
-
 def scaling(figures: Figures) -> str:
     def seconds(use: str, key: str) -> dict[int, float]:
         return {hosts: figures[f"scaling_{use}_{hosts}"][key] for hosts in SCALING_HOSTS}
@@ -316,24 +291,25 @@ def features(rows: Sequence[Row]) -> list[str]:
     return ["## Single features", *tables] if tables else []
 
 
-def origins(parts: Parts) -> str:
+def machines(parts: Parts) -> str:
     commands: dict[str, set[str]] = {}
     for part in parts.values():
-        commands.setdefault(part["origin"], set()).add(f"`{part['command']}`")
-    return "\n".join(f"- {origin}: {', '.join(sorted(names))}" for origin, names in commands.items())
+        commands.setdefault(part["origin"].partition(", on ")[2], set()).add(f"`{part['command']}`")
+    return table(
+        ["Machine", "Arguments of `scripts/bench`"], [[machine, ", ".join(sorted(names))] for machine, names in commands.items()])
 
 
 def overview(figures: Figures, groups: Groups) -> str:
     return "\n\n".join([
         summary(groups), *training_page.section(figures), *transfer_pages.latency(figures), *transfer_pages.untuned(figures),
-        *memory_page.section(figures), *alternatives(figures)])
+        *memory_page.section(figures)])
 
 
-def details(figures: Figures, rows: Sequence[Row], runs: str) -> str:
+def details(figures: Figures, rows: Sequence[Row], parts: Parts) -> str:
     return "\n\n".join([
-        *training_page.details(figures), *uses(figures), *jobs(rows), *programs(rows), *features(rows),
-        *transfer_pages.round_trips(figures), *transfer_pages.ceilings(figures),
-        "## Runs", "The figures come from these runs of `scripts/bench`:", runs])
+        *training_page.details(figures), *transfer_pages.latency_details(figures), *transfer_pages.untuned_details(figures),
+        *memory_page.details(figures), *uses(figures), *jobs(rows), *programs(rows), *features(rows),
+        *transfer_pages.round_trips(figures), *transfer_pages.ceilings(figures), "## Machines", machines(parts)])
 
 
 def bar(row: Row) -> chart.Bar:
@@ -365,7 +341,7 @@ def publish(files: Sequence[Path], top: Path) -> None:
     texts = {
         top / STORE: json.dumps(parts, indent=1) + "\n",
         performance: with_figures(performance, overview(figures, groups)),
-        benchmarks: with_figures(benchmarks, details(figures, rows, origins(parts))),
+        benchmarks: with_figures(benchmarks, details(figures, rows, parts)),
         readme: with_figures(readme, headlines(figures, groups), losses(figures, groups)),
         top / "docs/scaling.svg": scaling(figures),
         top / "docs/training.svg": training_page.picture(figures),

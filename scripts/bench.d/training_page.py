@@ -18,19 +18,16 @@ def has_lost_pages(figures: Figures, case: str) -> bool:
 
 
 def speed_ups(figures: Figures) -> str:
-    def ratio(name: str) -> str:
-        return times(round(figures[name]["ratio"], 2))
+    def ratio(case: str, way: str, cost: str = "s") -> str:
+        return times(round(figures[f"training_{case}_{way}"][cost] / figures[f"training_{case}_regionfs"][cost], 2))
 
-    def later(case: str) -> str:
-        return times(round(figures[f"{case}_direct"]["later_epoch_s"] / figures[f"{case}_regionfs"]["later_epoch_s"], 2))
-
-    lines = []
-    for inputs in TRAINING_INPUTS:
-        for link, rate in TRAINING_LINKS.items():
-            case = f"training_{inputs}_{link}"
-            mark = " †" if has_lost_pages(figures, f"{inputs}_{link}") else ""
-            lines.append([inputs, rate, ratio(case) + mark, ratio(f"{case}_over_staged"), later(case), ratio(f"{case}_reads")])
-    return table([*CASE, "Speed vs. direct", "Speed vs. staged", "A later epoch's speed vs. direct", "Bytes read"], lines)
+    cases = {f"{inputs}_{link}": [inputs, rate] for inputs in TRAINING_INPUTS for link, rate in TRAINING_LINKS.items()}
+    if "training_disk_50" in figures:
+        cases["disk_50"] = ["five times the lent memory, with a disk cache", "50 Mbit/s"]
+    return table([*CASE, "Speed vs. direct", "Speed vs. staged", "A later epoch's speed vs. direct", "Bytes read"], [
+        [*labels, ratio(case, "direct") + (" †" if has_lost_pages(figures, case) else ""), ratio(case, "staged"),
+         ratio(case, "direct", "later_epoch_s"), times(round(figures[f"training_{case}_reads"]["ratio"], 2))]
+        for case, labels in cases.items()])
 
 
 def costs(figures: Figures) -> str:
@@ -43,7 +40,7 @@ def with_disks(figures: Figures) -> list[str]:
     if "training_disk_50" not in figures:
         return []
     mark = " †" if has_lost_pages(figures, "disk_50") else ""
-    cache = "[a disk cache](caching-reference.md#the-disk-cache)"
+    cache = "[a disk cache](../caching-reference.md#the-disk-cache)"
     note = f"With {cache}, a data set of five times the lent memory, and a link of 50 Mbit/s{mark}:"
     return [note, table(["Way", *COSTS.values()], [
         [way.replace("_", ", "), *(number(round(figures[f"training_disk_50_{way}"][cost], 1)) for cost in COSTS)]
@@ -52,17 +49,16 @@ def with_disks(figures: Figures) -> list[str]:
 
 def section(figures: Figures) -> list[str]:
     note = (
-        "[The example job](examples/training) resumes on four hosts and trains for four epochs, "
-        "[in three ways](contributing/benchmarks.md#the-training-benchmark). The time runs from its submission to its end, when the last "
-        "checkpoint is on the server. Each figure is from one run. Where RegionFS is slower than the direct way, "
-        "[its start](#what-limits-the-speed) is the main cause. *Bytes read* compares what the server has sent to RegionFS with "
-        "the inputs and the checkpoint to resume from. A † marks a case whose direct job "
-        "[has lost cached pages](contributing/benchmarks.md#the-training-benchmark), which favours RegionFS.")
-    return ["## A training job", note, speed_ups(figures), *with_disks(figures)]
+        "[The example job](examples/training) resumes on four hosts and trains for four epochs. It is compared with a job that "
+        "works *directly* on the file server, and with one whose files are *staged* into `/dev/shm` or onto local disks. Each "
+        "figure is from [one run](contributing/benchmarks.md#the-training-benchmark). *Bytes read* compares what the server has "
+        "sent to RegionFS with the size of the job's inputs and checkpoint. A † marks a case whose direct job has lost cached "
+        "pages, which favours RegionFS.")
+    return ["## A training job", note, speed_ups(figures)]
 
 
 def details(figures: Figures) -> list[str]:
-    return ["## The phases of a training job", costs(figures)]
+    return ["## The phases of a training job", costs(figures), *with_disks(figures)]
 
 
 def loss(figures: Figures) -> list[str]:

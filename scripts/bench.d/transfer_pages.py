@@ -1,5 +1,6 @@
 """The manual's tables and the README's lines of 'scripts/bench latency', 'untuned', 'round-trips' and 'ceilings'."""
 
+from collections.abc import Callable
 from typing import Any
 
 from page_text import mean_and_worst, number, table, times, with_spread
@@ -10,28 +11,48 @@ PREFIXES = ("latency_", "untuned_", "round_trips_", "ceilings_")
 
 
 def compared(values: dict[str, Any], unit: str) -> list[str]:
-    return [with_spread(values, f"regionfs_{unit}"), with_spread(values, f"moosefs_{unit}"), times(values["ratio"])]
+    return [with_spread(values, f"regionfs_{unit}"), with_spread(values, f"moosefs_{unit}")]
+
+
+def speed_ups(figures: Figures, labels: dict[str, str], names: Callable[[str], list[str]]) -> list[list[str]]:
+    """A line for each program that has been measured, with a column for each of its names."""
+    lines = [
+        [label, *(times(figures[name]["ratio"]) if name in figures else "" for name in names(program))]
+        for program, label in labels.items()]
+    return [line for line in lines if any(line[1:])]
 
 
 def latency(figures: Figures) -> list[str]:
-    lines = [
-        [label, f"{delay} µs", *compared(figures[name], "MB_per_s")]
-        for row, label in LATENCY.items() for delay in DELAYS if (name := f"latency_{row}_{delay}us") in figures]
+    lines = speed_ups(figures, LATENCY, lambda row: [f"latency_{row}_{delay}us" for delay in DELAYS])
     note = (
-        "An ordinary user of Linux 6.8 reads and writes another host's file in sequence, with a cold cache. "
+        "An ordinary user of Linux 6.8 reads and writes another host's file in sequence, with a cold cache. The rival is MooseFS. "
         "The [latency](contributing/benchmarks.md#latency-and-older-kernels) is added to each round trip.")
-    head = ["Program", "Latency", "RegionFS, MB/s", "MooseFS, MB/s", "Speed-up"]
+    head = ["Program", *(f"{delay} µs" for delay in DELAYS)]
     return ["## Transfers with latency", note, table(head, lines)] if lines else []
 
 
+def latency_details(figures: Figures) -> list[str]:
+    lines = [
+        [label, f"{delay} µs", *compared(figures[name], "MB_per_s")]
+        for row, label in LATENCY.items() for delay in DELAYS if (name := f"latency_{row}_{delay}us") in figures]
+    head = ["Program", "Latency", "RegionFS, MB/s", "MooseFS, MB/s"]
+    return ["## Transfers with latency", table(head, lines)] if lines else []
+
+
 def untuned(figures: Figures) -> list[str]:
+    lines = speed_ups(figures, UNTUNED, lambda program: [f"untuned_{program}_{kind}" for kind in UNTUNED_KINDS])
+    note = "The same user's programs read another host's files for the first time, with their defaults and 100 µs of latency."
+    head = ["Program", *(f"Files: {files}" for files in UNTUNED_KINDS.values())]
+    return ["## Common programs with latency", note, table(head, lines)] if lines else []
+
+
+def untuned_details(figures: Figures) -> list[str]:
     lines = [
         [label, files, *compared(figures[name], "s"), number(figures[name]["tmpfs_s"])]
         for program, label in UNTUNED.items() for kind, files in UNTUNED_KINDS.items()
         if (name := f"untuned_{program}_{kind}") in figures]
-    note = "The same user's programs read another host's files for the first time, with their defaults and 100 µs of latency."
-    head = ["Program", "Files", "RegionFS, s", "MooseFS, s", "Speed-up", "`/dev/shm`, s"]
-    return ["## Common programs with latency", note, table(head, lines)] if lines else []
+    head = ["Program", "Files", "RegionFS, s", "MooseFS, s", "`/dev/shm`, s"]
+    return ["## Common programs with latency", table(head, lines)] if lines else []
 
 
 def round_trips(figures: Figures) -> list[str]:

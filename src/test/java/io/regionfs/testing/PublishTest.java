@@ -51,13 +51,13 @@ class PublishTest {
     assertThat(publish(figures("abc1234", COMPARED)).exit()).isZero();
 
     assertThat(read(DETAILS))
-        .contains("2026-01-02 at commit abc1234, on a machine: `programs --rounds 3`")
+        .contains("| a machine | `programs --rounds 3` |")
         .contains("| SQLite, 20,000 lookups | 0.5 (20%) | 2 | 4× |")
         .contains("in one directory | 1,000 | 2,000 | 0.5× |")
         .contains("## How it is measured");
     assertThat(read(PAGE))
         .contains("| 1 of 2 | 0.25×: append 20,000 lines")
-        .contains("## What limits the speed")
+        .contains("## Getting more speed")
         .contains(
             "| Programs on one host | 1.0× | 0.5× |",
             "| The same without root, imitating Linux 6.8 | 0.5× |",
@@ -107,9 +107,6 @@ class PublishTest {
     assertThat(read(DETAILS))
         .containsOnlyOnce("send weights")
         .contains("| 2 s, 65 MiB | 1 s, 64 MiB | 4 s, 128 MiB | 8 s, 67 MiB |");
-    assertThat(read(PAGE))
-        .contains("| 0.5× | 2.0× the file on each host |", "| 0.1×; 0.2× |")
-        .contains("| 0.3× | 1.0× the file; 1.5× once it is read |");
     assertThat(read(README))
         .containsSubsequence("| Write a checkpoint", "0.3×", "0.5×", "0.1×; 0.2×");
   }
@@ -157,9 +154,11 @@ class PublishTest {
     assertThat(publish(figures("abc1234", memory)).exit()).isZero();
 
     assertThat(read(PAGE))
-        .contains("| sum an array of 640 MiB | 3 (10%) | 6 | 2× | 1; 1.25 | 0.1 |")
+        .contains("| sum an array of 640 MiB | 2× |", "for each step | MooseFS failed |");
+    assertThat(read(DETAILS))
+        .contains("| sum an array of 640 MiB | 3 (10%) | 6 | 1; 1.25 | 0.1 |")
         .containsOnlyOnce("map-reduce on 3 hosts")
-        .contains("for each step | 4 | failed | – | 7 | 1 |");
+        .contains("for each step | 4 | failed | 7 | 1 |");
     assertThat(read(README)).contains("under a memory limit | MooseFS |");
   }
 
@@ -184,9 +183,11 @@ class PublishTest {
     assertThat(publish(figures("abc1234", rows.toString())).exit()).isZero();
 
     assertThat(read(PAGE))
-        .contains("| scan a mapping | 500 µs | 800 | 400 | 2× |", "| 7.5× |")
-        .contains("| `tar -c` | 300 of 110 KB | 4 | 2 | 0.5× | 1 |");
+        .contains("| scan a mapping | 2× | 2× | 2× |", "| 7.5× |")
+        .containsPattern("`tar -c` .* 0.5× \\|\n");
     assertThat(read(DETAILS))
+        .contains("| scan a mapping | 500 µs | 800 | 400 |")
+        .contains("| `tar -c` | 300 of 110 KB | 4 | 2 | 1 |")
         .contains("| read of 1 MiB | 1,500 | 1,000 | 1.5× |")
         .containsOnlyOnce("eight programs read one other host's files")
         .containsSubsequence("upper bounds", "| 4,400 | MB/s | `host 1: link` | 25% |");
@@ -200,8 +201,9 @@ class PublishTest {
     publish(figures("abc1234", COMPARED));
     assertThat(publish(figures("def5678", UNKNOWN_PART)).exit()).isZero();
 
+    assertThat(read(STORE)).contains("2026-01-02 at commit abc1234", "at commit def5678");
     assertThat(read(DETAILS))
-        .contains("abc1234, on a machine: `programs", "def5678, on a machine: `novel")
+        .contains("| a machine | `novel --rounds 3`, `programs --rounds 3` |")
         .contains("| `novel_read` | 2.5 s |")
         .doesNotContain("`git clone`");
   }
