@@ -36,7 +36,9 @@ class ManualLinksTest {
   @Test
   void theReadmeListsEveryPage() throws IOException {
     String readme = Files.readString(Path.of("README.md"));
-    assertThat(pages("docs", 1)).allMatch(page -> readme.contains("(" + page + ")"));
+    for (String directory : List.of("docs", "docs/contributing")) {
+      assertThat(pages(directory, 1)).allMatch(page -> readme.contains("(" + page + ")"));
+    }
   }
 
   private static List<Path> pages(String directory, int depth) throws IOException {

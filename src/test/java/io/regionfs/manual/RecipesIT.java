@@ -1,5 +1,6 @@
 package io.regionfs.manual;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import io.regionfs.testing.cluster.SharedCluster;
@@ -9,17 +10,22 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The recipes for shared memory and for existing checkpoints work as they are printed. */
+/** The recipes of the users' pages work as they are printed. */
 @Tag("full")
 class RecipesIT extends SharedCluster {
   private static final List<String> HOSTS = List.of("alpha", "beta");
   private static final String ON_HOST = "# on ";
+
+  /** These need other hosts: KubernetesIT runs the page, FirstStepsIT and BatchJob the sections. */
+  private static final Set<String> RUN_ELSEWHERE =
+      Set.of("kubernetes.md", "Mount on one machine", "In a batch job");
 
   RecipesIT() {
     super(HOSTS.size(), 1);
@@ -28,10 +34,25 @@ class RecipesIT extends SharedCluster {
   @TestFactory
   Stream<DynamicTest> recipes(@TempDir Path root) throws IOException {
     makeWhatRecipesAssume(root);
-    // The first commands mount on one machine: FirstStepsIT runs them.
-    Stream<ManualScript> sharing = ManualScript.of("docs/sharing-memory.md").stream().skip(1);
-    return Stream.concat(sharing, ManualScript.of("docs/troubleshooting.md").stream())
+    return allRecipes().stream()
         .map(recipe -> dynamicTest(recipe.heading(), () -> run(recipe, root)));
+  }
+
+  private static List<ManualScript> allRecipes() throws IOException {
+    List<ManualScript> recipes = new ArrayList<>();
+    try (Stream<Path> files = Files.list(Shell.TOP.resolve("docs"))) {
+      for (Path page : files.sorted().toList()) {
+        String name = page.getFileName().toString();
+        if (name.endsWith(".md")
+            && !RUN_ELSEWHERE.contains(name)
+            && Files.readAllLines(page).contains("```sh")) {
+          recipes.addAll(ManualScript.of("docs/" + name));
+        }
+      }
+    }
+    recipes.removeIf(recipe -> RUN_ELSEWHERE.contains(recipe.heading()));
+    assertThat(recipes).isNotEmpty();
+    return recipes;
   }
 
   private static void makeWhatRecipesAssume(Path root) throws IOException {
