@@ -25,7 +25,8 @@ def speed_ups(figures: Figures, labels: dict[str, str], names: Callable[[str], l
 def latency(figures: Figures) -> list[str]:
     lines = speed_ups(figures, LATENCY, lambda row: [f"latency_{row}_{delay}us" for delay in DELAYS])
     note = (
-        "An ordinary user of Linux 6.8 reads and writes another host's file in sequence, with a cold cache. The rival is MooseFS. "
+        "An ordinary user of Linux 6.8 reads and writes another host's file in sequence, with a cold cache. "
+        "The rival is MooseFS. "
         "The [latency](contributing/benchmarks.md#latency-and-older-kernels) is added to each round trip.")
     head = ["Program", *(f"{delay} µs" for delay in DELAYS)]
     return ["## Transfers with latency", note, table(head, lines)] if lines else []
