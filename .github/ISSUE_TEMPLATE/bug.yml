@@ -25,7 +25,7 @@ body:
     id: host
     attributes:
       label: Host and cluster
-      description: The output of `regionfs --version; uname -r; regionfs doctor; regionfs status`.
+      description: The output of `regionfs --version; uname -r; regionfs doctor; regionfs status --verbose`.
       render: text
     validations:
       required: true

@@ -44,6 +44,6 @@ record KernelChecks(ExaminedMachine machine) {
             + release
             + (features.offered().equals(HostFeatures.ALL.offered())
                 ? ""
-                : "; 'regionfs status' of a mount also detects features that the vendor has backported"));
+                : "; 'regionfs status --verbose' of a mount also detects features that the vendor has backported"));
   }
 }

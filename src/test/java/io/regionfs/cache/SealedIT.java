@@ -98,7 +98,7 @@ class SealedIT extends SharedCluster {
     assertThat(Files.readAllBytes(weights)).isEqualTo(bytes);
     awaitUsed(32 * MIB);
 
-    if (regionfs("status", cluster.mnt(2)).out().contains("served by the kernel")) {
+    if (regionfs("status", cluster.mnt(2), "--verbose").out().contains("served by the kernel")) {
       assertThatAMappingHoldsTheReplica(weights);
     }
 

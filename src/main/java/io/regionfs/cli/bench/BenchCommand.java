@@ -143,7 +143,7 @@ public final class BenchCommand implements Callable<Integer> {
       throw new CommandException(
           "the check of "
               + Counts.of(report.failures(), "host")
-              + " has failed: 'regionfs status' has the hosts' ids, and what is wrong");
+              + " has failed: 'regionfs status --verbose' has the hosts' ids, and what is wrong");
     }
   }
 

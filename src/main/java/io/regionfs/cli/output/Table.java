@@ -17,11 +17,17 @@ public final class Table {
   private final List<List<String>> rows = new ArrayList<>();
 
   /**
-   * @param rank the optional column with the lowest rank is left out first; 0: it always stays
+   * @param rank the optional column with the lowest rank is left out first; 0: it always stays;
+   *     negative: it is never shown
    */
   public record Column(String title, boolean isNumber, int leastWidth, int rank) {
     public Column optional(int order) {
       return new Column(title, isNumber, leastWidth, order);
+    }
+
+    /** Otherwise the column is left out, with its cell of each row. */
+    public Column onlyIf(boolean isWanted) {
+      return isWanted ? this : optional(-1);
     }
 
     /** For a table that is drawn again and again, whose columns should not jump. */
@@ -62,6 +68,7 @@ public final class Table {
   public List<String> lines(Screen screen) {
     int[] widths = IntStream.range(0, columns.size()).map(this::width).toArray();
     List<Integer> shown = new ArrayList<>(IntStream.range(0, widths.length).boxed().toList());
+    shown.removeIf(column -> columns.get(column).rank < 0);
     List<Integer> optional =
         shown.stream()
             .filter(column -> columns.get(column).rank > 0)

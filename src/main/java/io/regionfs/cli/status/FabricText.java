@@ -54,6 +54,15 @@ final class FabricText {
             + fabric.atomics());
   }
 
+  /** Other links carry their traffic, so they are no trouble of the cluster. */
+  static void printFailedLinks(NodeStatus.Device fabric, PrintWriter out) {
+    if (fabric.lanes() != null) {
+      fabric.lanes().stream()
+          .filter(lanes -> lanes.trouble() != null)
+          .forEach(lanes -> StatusText.line(out, "link", lanes.peer() + ": " + lanes.trouble()));
+    }
+  }
+
   private static void printLanes(List<NodeStatus.Lanes> all, PrintWriter out) {
     String label = "lanes";
     List<NodeStatus.Lanes> listed = all;

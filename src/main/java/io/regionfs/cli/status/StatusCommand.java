@@ -27,10 +27,10 @@ import picocli.CommandLine.Spec;
     name = "status",
     sortOptions = false,
     description = {
-      "Show whether all is well, and the details of a mount.",
+      "Show whether all is well, and what is stored.",
       "%nThe first line is 'All is well' or the number of problems. Each problem is"
-          + " listed with its remedy. Then come this mount's ports, device, memory and counters,"
-          + " and a table of all hosts.%n"
+          + " listed with its remedy. Then come this mount's memory, the persisted directories,"
+          + " the caches and the hosts.%n"
     },
     footer = {"%nExamples:", "  regionfs status", "  regionfs status --json /mnt/regions"})
 public final class StatusCommand implements Callable<Integer> {
@@ -38,6 +38,11 @@ public final class StatusCommand implements Callable<Integer> {
 
   @Option(names = "--json", description = "Print one JSON object.")
   private boolean json;
+
+  @Option(
+      names = {"-v", "--verbose"},
+      description = "Also show this mount's ports, device, compiler, kernel features and counters.")
+  private boolean verbose;
 
   @Parameters(
       paramLabel = "DIR",
@@ -60,7 +65,7 @@ public final class StatusCommand implements Callable<Integer> {
       if (json) {
         out.println(Json.write(status));
       } else {
-        StatusText.print(Json.convert(status, NodeStatus.class), out);
+        StatusText.print(Json.convert(status, NodeStatus.class), verbose, out);
       }
       out.flush();
     }

@@ -26,7 +26,10 @@ public final class StatusText {
 
   private StatusText() {}
 
-  static void print(NodeStatus status, PrintWriter out) {
+  /**
+   * @param verbose also how this host's node is set up, and its counters
+   */
+  static void print(NodeStatus status, boolean verbose, PrintWriter out) {
     List<NodeStatus.Trouble> troubles = troubles(status);
     Screen screen = Screen.ofOutput();
     screen.wrap("", verdict(status, troubles.size())).forEach(out::println);
@@ -45,18 +48,23 @@ public final class StatusText {
     }
     out.println();
     mount(status, out);
-    memory(status, out);
-    line(out, "data calls", calls(status.homeCalls()));
+    NodeStatus.Capacity capacity = status.capacity();
+    line(out, "lent here", used(capacity.ownUsedBytes(), capacity.ownBytes()));
+    copies(status.copies(), out);
     long now = System.currentTimeMillis();
     status.persisted().forEach(one -> line(out, "persisted", PersistedText.line(one, now)));
     status.hotFiles().forEach(file -> line(out, "hot file", CacheText.sentence(file)));
+    if (verbose) {
+      out.println();
+      details(status, out);
+    }
     if (!status.caches().isEmpty()) {
       out.println();
       CacheText.table(status.caches(), title -> title).lines(screen).forEach(out::println);
     }
     if (!status.nodes().isEmpty()) {
       out.println();
-      hosts(status.nodes()).lines(screen).forEach(out::println);
+      hosts(status.nodes(), verbose).lines(screen).forEach(out::println);
     }
   }
 
@@ -85,29 +93,15 @@ public final class StatusText {
     return (up == all ? "" : up + " of ") + Counts.of(all, "host") + " up";
   }
 
+  /** Which mount answers, and what its user should know even if it is no trouble. */
   private static void mount(NodeStatus status, PrintWriter out) {
     NodeStatus.Node node = status.node();
-    NodeStatus.Service metadata = status.metadata();
     line(out, "mount", node.mountPoint() + " (process " + node.pid() + ")");
     line(out, "host", node.name());
-    line(out, "ports", node.rpcAddress() + " for calls, " + node.dataAddress() + " for data");
-    line(
-        out,
-        "access",
-        node.secret()
-            ? "for hosts that know the cluster's secret"
-                + (status.fabric().encrypted() ? ", encrypted" : "")
-            : "OPEN to anyone who reaches these ports: " + OpenPorts.ADVICE);
-    line(out, "fabric", status.fabric().description());
-    line(
-        out,
-        "metadata",
-        metadata.reachable()
-            ? metadata.leader()
-                + (Boolean.TRUE.equals(metadata.embedded()) ? " (in this mount's process)" : "")
-                + replicas(metadata)
-            : "does not answer: " + metadata.error());
-    NodeStatus.Version version = metadata.version();
+    if (!node.secret()) {
+      line(out, "access", "OPEN to anyone who reaches this host's ports: " + OpenPorts.ADVICE);
+    }
+    NodeStatus.Version version = status.metadata().version();
     if (version != null && !version.heldBackBy().isEmpty()) {
       line(
           out,
@@ -115,6 +109,28 @@ public final class StatusText {
           "the cluster works as %s, and waits for %s"
               .formatted(version.release(), String.join(", ", version.heldBackBy())));
     }
+    NodeStatus.Restarts restarts = status.restarts();
+    if (restarts != null && restarts.crashes() > 0) {
+      line(
+          out,
+          "crashes",
+          Counts.format(restarts.crashes()) + "; see regionfs.log in " + node.stateDirectory());
+    }
+    FabricText.printFailedLinks(status.fabric(), out);
+  }
+
+  private static void details(NodeStatus status, PrintWriter out) {
+    NodeStatus.Node node = status.node();
+    line(out, "ports", node.rpcAddress() + " for calls, " + node.dataAddress() + " for data");
+    if (node.secret()) {
+      line(
+          out,
+          "access",
+          "for hosts that know the cluster's secret"
+              + (status.fabric().encrypted() ? ", encrypted" : ""));
+    }
+    line(out, "fabric", status.fabric().description());
+    line(out, "metadata", service(status.metadata()));
     line(out, "requests", "from the kernel by " + node.transport());
     line(out, "files here", "served " + node.filesAtHome());
     if (node.compiler() != null) {
@@ -125,17 +141,20 @@ public final class StatusText {
     }
     pageCache(status.pageCache(), out);
     restarts(status.restarts(), out);
-  }
-
-  private static void memory(NodeStatus status, PrintWriter out) {
-    NodeStatus.Capacity capacity = status.capacity();
-    line(out, "lent here", used(capacity.ownUsedBytes(), capacity.ownBytes()));
-    line(out, "kept in", status.node().memoryDirectory());
+    line(out, "kept in", node.memoryDirectory());
     if (!"never".equals(status.fabric().hugePages())) {
       line(out, "huge pages", status.fabric().hugePages());
     }
-    copies(status.copies(), out);
     FabricText.print(status.fabric(), status.regions(), out);
+    line(out, "data calls", calls(status.homeCalls()));
+  }
+
+  private static String service(NodeStatus.Service metadata) {
+    return metadata.reachable()
+        ? metadata.leader()
+            + (Boolean.TRUE.equals(metadata.embedded()) ? " (in this mount's process)" : "")
+            + replicas(metadata)
+        : "does not answer: " + metadata.error();
   }
 
   private static void restarts(NodeStatus.@Nullable Restarts restarts, PrintWriter out) {
@@ -233,7 +252,10 @@ public final class StatusText {
     return Stream.concat(own, down).toList();
   }
 
-  static Table hosts(List<HostMessages.Host> hosts) {
+  /**
+   * @param verbose also their addresses and ids
+   */
+  static Table hosts(List<HostMessages.Host> hosts, boolean verbose) {
     Table table =
         new Table(
             text("host"),
@@ -241,9 +263,9 @@ public final class StatusText {
             number("lends"),
             number("used"),
             text("version").optional(4),
-            text("address").optional(3),
+            text("address").optional(3).onlyIf(verbose),
             text("fabric").optional(2),
-            number("id").optional(1));
+            number("id").optional(1).onlyIf(verbose));
     for (HostMessages.Host host : hosts) {
       boolean down = !host.alive(); // it reports no numbers
       table.row(

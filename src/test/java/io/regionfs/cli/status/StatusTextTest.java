@@ -23,10 +23,14 @@ class StatusTextTest {
       """;
 
   private static List<String> status(boolean secondIsUp, String more) {
+    return print(STATUS.formatted(secondIsUp, more), false);
+  }
+
+  private static List<String> print(String json, boolean verbose) {
     StringWriter text = new StringWriter();
     NodeStatus status =
-        Json.convert(Json.parseObject(STATUS.formatted(secondIsUp, more)), NodeStatus.class);
-    StatusText.print(status, new PrintWriter(text, true));
+        Json.convert(Json.parseObject(json), NodeStatus.class);
+    StatusText.print(status, verbose, new PrintWriter(text, true));
     return text.toString().lines().toList();
   }
 
@@ -68,6 +72,27 @@ class StatusTextTest {
   }
 
   @Test
+  void portsAndCountersComeOnlyWithVerbose() {
+    String json = STATUS.formatted(true, "");
+    assertThat(String.join("\n", print(json, false)))
+        .contains("/mnt/a (process 0)", "lent here:")
+        .doesNotContain("747", "access:", "requests:", "data calls:");
+    assertThat(String.join("\n", print(json, true)))
+        .contains("/mnt/a (process 0)", "10.0.0.1:7471", "access:", "requests:", "data calls:");
+  }
+
+  @Test
+  void openPortsCrashesAndFailedLinksNeedNoVerbose() {
+    String json =
+        STATUS
+            .formatted(true, ", \"restarts\": {\"crashes\": 2}")
+            .replace("\"secret\": true", "\"secret\": false")
+            .replace("\"never\"", "\"never\", \"lanes\": [{\"peer\": \"p\", \"trouble\": \"cut\"}]");
+    assertThat(String.join("\n", print(json, false)))
+        .contains("access:     OPEN", "crashes:    2;", "link:       p: cut");
+  }
+
+  @Test
   void aNodeThatCannotCountHurtFilesDoesNotCallAMissingHostWell() {
     assertThat(status(true, "").get(0)).startsWith("All is well");
     assertThat(status(false, "").get(0)).startsWith("1 problem");
@@ -79,7 +104,7 @@ class StatusTextTest {
         StatusText.hosts(
                 List.of(
                     host("a", "10.0.0.1:7470"),
-                    host("b", "[fd77:1111:2222:3333:4444:5555:6666:7777]:7470")))
+                    host("b", "[fd77:1111:2222:3333:4444:5555:6666:7777]:7470")), true)
             .lines(new Screen(200, true));
     int fabric = lines.get(0).indexOf("fabric");
     assertThat(lines).hasSize(3);
@@ -92,7 +117,7 @@ class StatusTextTest {
     for (int length = 1; length <= 50; length++) {
       String name = "h".repeat(length);
       List<String> lines =
-          StatusText.hosts(List.of(host(name, "10.0.0.1:7470"))).lines(Screen.PIPE);
+          StatusText.hosts(List.of(host(name, "10.0.0.1:7470")), true).lines(Screen.PIPE);
       assertThat(lines).allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));
       assertThat(lines.get(1)).startsWith(name + " ").contains("1.0 TiB", "512 GiB");
     }

@@ -61,7 +61,7 @@ class LanesIT {
         assertThat(cluster.mnt(1).resolve(name + ".done")).isDirectory();
         cluster.cluster("heal", 2).succeeded();
       }
-      assertThat(cluster.regionfs("status", cluster.mnt(2)).succeeded().out())
+      assertThat(cluster.regionfs("status", cluster.mnt(2), "--verbose").succeeded().out())
           .contains("lanes:", " to 10.78.1.1:7471");
     }
   }

@@ -40,7 +40,7 @@ class PageCacheIT extends SharedCluster {
   void anUnchangedFileIsReadAndMappedAgainWithoutAReadOrATransfer() throws Exception {
     run("read_again");
     assertThat(cluster.counter(2, "pageCache", "hits")).isPositive();
-    assertThat(cluster.regionfs("status", cluster.mnt(2)).out())
+    assertThat(cluster.regionfs("status", cluster.mnt(2), "--verbose").out())
         .containsPattern("page cache: +[1-9]\\d* hits");
   }
 
