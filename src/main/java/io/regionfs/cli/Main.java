@@ -1,5 +1,6 @@
 package io.regionfs.cli;
 
+import io.regionfs.cli.options.Hints;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.bench.BenchCommand;
 import io.regionfs.cli.bench.FabricCommand;
@@ -251,19 +252,22 @@ public final class Main implements Runnable {
   }
 
   private static @Nullable String wrong(ParameterException e) {
-    if (!(e instanceof UnmatchedArgumentException unmatched)) {
-      return e.getMessage();
+    CommandSpec command = e.getCommandLine().getCommandSpec();
+    if (e instanceof UnmatchedArgumentException unmatched) {
+      String word = unmatched.getUnmatched().get(0);
+      if (unmatched.isUnknownOption()) {
+        return "unknown option " + ShellWords.quote(word) + Hints.forOption(word, command);
+      }
+      return command.subcommands().isEmpty()
+          ? "one argument too many: " + ShellWords.quote(word)
+          : unknownCommand(word, command);
     }
-    String what = "one argument too many: ";
-    if (unmatched.isUnknownOption()) {
-      what = "unknown option ";
-    } else if (!e.getCommandLine().getSubcommands().isEmpty()) {
-      what = "unknown command ";
-    }
-    List<String> like = unmatched.getSuggestions();
-    return what
-        + ShellWords.quote(unmatched.getUnmatched().get(0))
-        + (like.isEmpty() ? "" : "; did you mean " + String.join(" or ", like) + "?");
+    boolean isOfHelp = String.valueOf(e.getMessage()).startsWith("Unknown subcommand");
+    return isOfHelp ? unknownCommand(e.getValue(), command) : e.getMessage();
+  }
+
+  private static String unknownCommand(String word, CommandSpec parent) {
+    return "unknown command " + ShellWords.quote(word) + Hints.forCommand(word, parent);
   }
 
   private static int failed(Exception e, CommandLine command) {

@@ -1,5 +1,11 @@
 package io.regionfs.cli;
 
+import io.regionfs.daemon.options.MountFlags;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.jspecify.annotations.Nullable;
+import java.util.stream.Stream;
+import java.util.regex.Pattern;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.Json;
@@ -102,6 +108,65 @@ class MainTest {
     assertThat(err.toString()).contains("unknown option --jsno");
     assertThat(run("umount", "a", "b")).isEqualTo(2);
     assertThat(err.toString()).contains("one argument too many: b");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          run /m --writable -- true        | --cache-writable
+          run /m --writable-cache -- true  | --cache-writable
+          run /m --cache-write -- true     | --cache-writable
+          run /m --cache_writeable -- true | --cache-writable
+          cache add --cache-writable /a /b | --writable
+          persist /a /b --persist-marker=x | --marker
+          status --jsno                    | --json
+          status -json                     | --json
+          status --verb                    | --verbose
+          mount /m --mem=4G                | --memory
+          mount /m --memory-directory=/a   | --memory-dir
+          mount /m --secret=/a             | --secret-file
+          mount /m --allow-other           | -o allow_other
+          up /m --noatime                  | -o noatime
+          mount /m -o alow_other           | allow_other
+          mount /m -o ro,timeout           | timeout=
+          mount /m -o memroy=4G            | memory
+          mount /m -o no_cache             | nocache
+          unmount /m                       | umount
+          stat                             | status
+          help mout                        | mount
+          cache-add /a /b                  | cache add
+          cache lsit                       | list
+          forget a                         | host forget
+          status --quickly                 |
+          mount /m --no-encrypt            |
+          mount /m --in-backgroun          |
+          mount /m -o big_writes           |
+          xyz                              |
+          """)
+  void aNearMissGetsAHint(String line, @Nullable String meant) {
+    assertThat(run(line.split(" "))).isEqualTo(2);
+    if (meant == null) {
+      assertThat(err.toString()).contains("unknown").doesNotContain("did you mean");
+    } else {
+      assertThat(err.toString()).contains("; did you mean " + meant + "?");
+    }
+  }
+
+  @Test
+  void theHintsKnowEachMountOptionOfTheHelp() {
+    assertThat(run("mount", "--help")).isZero();
+    String table = out.toString().replaceFirst("(?s).*Mount options for -o:(.*)@FILE.*", "$1");
+    List<String> named =
+        Pattern.compile("(?m)(?<=^  )\\S.*?(?=  )")
+            .matcher(table)
+            .results()
+            .flatMap(row -> Stream.of(row.group().split(", ")))
+            .map(option -> option.replaceAll("(?<==).*|[\\[\\]]", ""))
+            .filter(option -> !option.equals("size=")) // another name of a long option
+            .toList();
+    assertThat(named).hasSizeGreaterThan(20).isSubsetOf(MountFlags.NAMES);
   }
 
   @Test

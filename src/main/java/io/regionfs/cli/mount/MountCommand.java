@@ -1,5 +1,7 @@
 package io.regionfs.cli.mount;
 
+import io.regionfs.daemon.options.UnknownMountOptionException;
+import io.regionfs.cli.options.Hints;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.lookup.Deployments;
 import io.regionfs.cli.options.Capacities;
@@ -80,7 +82,8 @@ import picocli.CommandLine.Spec;
       "                       by passthrough at the home (notify), or only",
       "                       at 'regionfs refresh' (none)",
       "  twins=SIZE           most memory for copies of pages that programs may",
-      "                       change; default: half of the host's",
+      "                       change; the default and the upper limit are half of",
+      "                       the free memory, up to 32 times the Java heap",
       "  restart              if the process crashes, start another one: programs",
       "                       see a pause; needs Linux 6.9",
       "  volumes              for containers: a full quota gives ENOSPC, and only",
@@ -394,6 +397,9 @@ public final class MountCommand implements Callable<Integer> {
           metrics == null ? null : Addresses.http(metrics),
           page == null ? null : Addresses.http(page),
           flags);
+    } catch (UnknownMountOptionException e) {
+      String hint = spec == null ? "" : Hints.forMountOption(e.word(), spec);
+      throw WrongUsage.of(spec, e.getMessage() + hint);
     } catch (IllegalArgumentException e) {
       throw WrongUsage.of(spec, e.getMessage());
     }

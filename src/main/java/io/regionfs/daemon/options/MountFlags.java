@@ -77,6 +77,15 @@ public record MountFlags(
   /** Of those, what is so without them. */
   private static final Set<String> DEFAULTS = Set.of("exec");
 
+  /** The options that users choose, for hints. One that ends with "=" needs a value. */
+  public static final List<String> NAMES =
+      List.of(
+          ("allow_other ro rw atime noatime exec noexec suid nosuid dev nodev nonempty soft hard"
+                  + " timeout= mode= uid= gid= replicas= sync dirsync coherent= twins= restart"
+                  + " norestart volumes cache nocache passthrough nopassthrough transport="
+                  + " lifetime= squash= read_only_host")
+              .split(" "));
+
   /** Stands last, because {@link #parse} needs the other constants. */
   public static final MountFlags NONE = parse(List.of());
 
@@ -162,15 +171,7 @@ public record MountFlags(
         kernel.add(SOURCE + MountWords.value(option));
       } else if (!MountWords.hasNoEffect(option)) {
         MountWords.refuseImpossible(option);
-        throw new IllegalArgumentException(
-            "unknown mount option '"
-                + option
-                + "' (known: allow_other, ro, soft, timeout=SECONDS, transport=NAME, passthrough,"
-                + " nopassthrough, nocache, coherent=open|notify|none, lifetime=file|owner, sync,"
-                + " dirsync, squash=root|none, read_only_host, noatime, replicas=1|2|3, suid, dev,"
-                + " hard, size=, mode=, uid=, gid=, twins=SIZE,"
-                + " noexec, nonempty, restart, volumes, what only mount(8) uses, and the long options of 'regionfs"
-                + " mount' as memory=4G)");
+        throw new UnknownMountOptionException(option);
       }
     }
     kernel.removeAll(DEFAULTS);

@@ -1,5 +1,6 @@
 package io.regionfs.daemon.options;
 
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -142,6 +143,14 @@ class MountFlagsTest {
     MountFlags flags = MountFlags.parse(List.of("fsname=\"alpha:7470,beta\",ro"));
     assertThat(flags.forKernel()).containsExactly("fsname=alpha:7470\\,beta", "ro");
     assertThat(MountFlags.parse(List.of(flags.text()))).isEqualTo(flags);
+  }
+
+  @Test
+  void knowsEachNameThatHintsOffer() {
+    for (String name : MountFlags.NAMES) {
+      Throwable failure = catchThrowable(() -> MountFlags.parse(List.of(name)));
+      assertThat(failure instanceof UnknownMountOptionException).as(name).isFalse();
+    }
   }
 
   @Test
