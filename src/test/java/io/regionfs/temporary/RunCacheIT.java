@@ -27,7 +27,8 @@ class RunCacheIT {
           .containsPattern("summary: the start took [0-9.]+ s, the command")
           .containsPattern(
               "summary: /tmp/m/in/b loaded 3.0 MiB from its origin for 1 open of 3.0 MiB")
-          .containsPattern("summary: /tmp/m/ck has generation 2 of \\S+/saved, .*: 1 file");
+          .containsPattern("summary: /tmp/m/ck has generation 2 of \\S+/saved, .*: 1 file")
+          .doesNotContain("generation 1");
       hosts.awaitNoTraces();
     }
   }

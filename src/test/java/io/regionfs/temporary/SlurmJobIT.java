@@ -177,7 +177,7 @@ class SlurmJobIT {
       awaitStep(job, 0);
       String mount = job.mountPoint();
       assertThat(job.run("regionfs status"))
-          .contains("All is well: 2 hosts up", mount, "/checkpoints has generation 1");
+          .contains("All is well: 2 hosts up", mount, "/checkpoints has no files saved in");
       assertThat(job.run("regionfs top -b -n 1 " + mount + "/checkpoints")).contains("gpu02");
       assertThat(job.run("sh -c 'regionfs status /tmp/other 2>&1; true'"))
           .contains("/tmp/other is in no RegionFS of this host or of your job 1");

@@ -15,8 +15,8 @@ public final class PersistedText {
    */
   public static String line(Persisted one, long now) {
     String generation =
-        one.generation() == 0
-            ? "no generation in " + one.target()
+        one.files() == 0
+            ? "no files saved in " + one.target()
             : "generation %d of %s, %s old: %s, %s, %s"
                 .formatted(
                     one.generation(),

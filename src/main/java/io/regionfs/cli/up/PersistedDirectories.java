@@ -92,7 +92,7 @@ final class PersistedDirectories implements AutoCloseable {
   /** Fails for a wrong target, or another job's, before any host is started. */
   void openTargets() throws IOException, InterruptedException {
     Schedule.Output output =
-        new Schedule.Output(report -> say(report.text()), this::say, PersistOptions.EXCLUDE);
+        new Schedule.Output(this::announce, this::say, PersistOptions.EXCLUDE);
     for (Map.Entry<Path, String> pair : plan.targets().entrySet()) {
       Target target = Targets.open(pair.getValue(), options.buckets(), command);
       Schedule schedule = new Schedule(pair.getKey(), target, plan.options(), output);
@@ -327,6 +327,13 @@ final class PersistedDirectories implements AutoCloseable {
   /** The commands that persist what {@link #finish} has not. */
   List<String> remedies() {
     return unsaved.stream().map(one -> options.command(one.path, one.target)).toList();
+  }
+
+  /** A first job begins with an empty generation, which is only a test of the target. */
+  private void announce(Schedule.Report report) {
+    if (report.files() > 0) {
+      say(report.text());
+    }
   }
 
   /** A {@code Reporter} is for one thread. */
