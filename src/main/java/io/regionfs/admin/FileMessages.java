@@ -193,10 +193,15 @@ public final class FileMessages {
    * Asks where a file's bytes are.
    *
    * @param path as {@link ControlClient#pathInMount}; the owner's socket does not need it
+   * @param locks also who holds its locks and who waits, for which all hosts are asked
    */
-  public record Describe(long inode, @Nullable String path) implements Json.Sparse {
+  public record Describe(long inode, @Nullable String path, boolean locks) implements Json.Sparse {
     public Describe(long inode) {
       this(inode, null);
+    }
+
+    public Describe(long inode, @Nullable String path) {
+      this(inode, path, false);
     }
   }
 
@@ -210,6 +215,7 @@ public final class FileMessages {
    * @param copies the backups of the first part
    * @param layout null from a node of a release without layouts
    * @param seal null unless the file is sealed, or will be at its last close
+   * @param locks null unless they were asked for, and the user may read the file
    */
   public record Description(
       long inode,
@@ -227,7 +233,8 @@ public final class FileMessages {
       long replicas,
       List<Backup> copies,
       @Nullable Placement layout,
-      @Nullable Sealed seal)
+      @Nullable Sealed seal,
+      @Nullable Locks locks)
       implements Json.Sparse {}
 
   /**

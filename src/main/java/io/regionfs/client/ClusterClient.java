@@ -1,5 +1,8 @@
 package io.regionfs.client;
 
+import io.regionfs.proto.Reply;
+import io.regionfs.proto.ActivityQuery;
+import io.regionfs.proto.Activity;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.data.parts.ClusterRegions;
@@ -153,9 +156,9 @@ public final class ClusterClient implements AutoCloseable {
       throws IOException {
     RpcDispatcher dispatcher = new RpcDispatcher(false, options.readOnly());
     dispatcher.connectHome(lent);
+    OwnLockUses locks = new OwnLockUses(metadata);
     dispatcher.connectActivity(
-        (request, responder) ->
-            responder.reply(Refusal.of(Errno.ENXIO, "a program without a mount is here")));
+        (request, responder) -> responder.reply(activity(request.getActivity(), locks)));
     InetSocketAddress anyPort = new InetSocketAddress(address, 0);
     RpcServer calls =
         transports
@@ -178,6 +181,14 @@ public final class ClusterClient implements AutoCloseable {
             options.name() == null ? name + "-" + Integer.toHexString((int) key) : null);
     session.identify(dispatcher, memory);
     return session;
+  }
+
+  private static Reply activity(ActivityQuery query, OwnLockUses locks) {
+    return query.hasLocks()
+        ? Reply.newBuilder()
+            .setActivity(Activity.newBuilder().setLocks(locks.answer(query.getLocks())))
+            .build()
+        : Refusal.of(Errno.ENXIO, "a program without a mount is here");
   }
 
   /** Does what the metadata service asks of this program. */

@@ -1,5 +1,6 @@
 package io.regionfs.daemon;
 
+import io.regionfs.client.OwnLockUses;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ControlServer;
@@ -112,6 +113,7 @@ record NodeAdministration(
                             .totals()
                             .setLoadedBytes(parts.caches().loadedBytes())
                             .build()),
+                new OwnLockUses(session.metadata()),
                 trouble));
     dispatcher.connectActivity(own);
     var unused = peers.freshNodes(); // status needs a list also while the service is away
@@ -270,7 +272,7 @@ record NodeAdministration(
         on(ControlCommand.HAND_OVER, request -> parts.restarts().handOver(request, parts)),
         on(ControlCommand.PERSISTING, persisted::onReport),
         on(ControlCommand.FREEZE, this::freeze),
-        on(ControlCommand.REGION, regions::report),
+        on(ControlCommand.REGION, view::describe),
         on(ControlCommand.CHECK_COPIES, regions::checkCopies),
         on(ControlCommand.QUOTA_SET, quotas::set),
         on(ControlCommand.QUOTA_COMMIT, quotas::commit),

@@ -1,5 +1,7 @@
 package io.regionfs.daemon;
 
+import java.util.function.LongFunction;
+import io.regionfs.admin.Locks;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.client.Addresses;
@@ -45,7 +47,10 @@ import org.jspecify.annotations.Nullable;
 record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, String fabric) {
   private static final Duration DEADLINE = Duration.ofSeconds(5);
 
-  FileMessages.Description report(FileMessages.Describe request) {
+  /**
+   * @param locks of an inode; null if the user may not know them
+   */
+  FileMessages.Description report(FileMessages.Describe request, @Nullable LongFunction<Locks> locks) {
     InodeId inode = new InodeId(request.inode());
     Attributes attributes = metadata.attributes(inode);
     if (attributes.hasOrigin()) {
@@ -78,7 +83,8 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
         attributes.layout().wanted(),
         backups(attributes, atHome, found),
         placement(attributes, found),
-        seal(attributes));
+        seal(attributes),
+        request.locks() && locks != null ? locks.apply(request.inode()) : null);
   }
 
   private FileMessages.@Nullable Sealed seal(Attributes file) {

@@ -44,11 +44,18 @@ record UserView(
             request -> new VisibleReports(paths).of(activity.now(request))));
   }
 
+  /** For the mount's owner. */
+  FileMessages.Description describe(FileMessages.Describe request) {
+    return regions.report(request, activity::locksOf);
+  }
+
+  /** As with F_GETLK, only a user who can open the file learns of its locks. */
   private FileMessages.Description describe(FileMessages.Describe request, UserPaths paths) {
-    if (!paths.mayStat(Objects.toString(request.path(), ""), request.inode())) {
+    String path = Objects.toString(request.path(), "");
+    if (!paths.mayStat(path, request.inode())) {
       throw new CommandException("permission denied");
     }
-    return regions.report(request);
+    return regions.report(request, paths.mayRead(path, request.inode()) ? activity::locksOf : null);
   }
 
   private FileMessages.Listing list(FileMessages.ListDirectories request, UserPaths paths) {

@@ -1,5 +1,6 @@
 package io.regionfs.daemon;
 
+import io.regionfs.admin.Locks;
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.CacheUse;
 import io.regionfs.admin.NodeStatus;
@@ -31,7 +32,21 @@ record VisibleReports(UserPaths paths) {
         List.of(),
         all.metadata(),
         all.hurtFiles(),
-        troubles(all.trouble()));
+        troubles(all.trouble()),
+        all.locks() == null ? null : locks(all.locks(), all.metadata()));
+  }
+
+  private Locks locks(Locks all, NodeStatus.Service service) {
+    return new Locks(visible(all.uses(), service, this::mayKnow), all.omitted(), all.silent());
+  }
+
+  /** As with F_GETLK, only a user who can open the file learns of its locks. */
+  private boolean mayKnow(Locks.Use use) {
+    if (use.path() == null) {
+      return false;
+    }
+    String path = NativeText.of(use.path());
+    return paths.maySee(path, use.inode()) && paths.mayRead(path, use.inode());
   }
 
   NodeStatus of(NodeStatus all) {

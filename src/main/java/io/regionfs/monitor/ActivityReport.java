@@ -1,5 +1,6 @@
 package io.regionfs.monitor;
 
+import io.regionfs.admin.Locks;
 import com.google.protobuf.ByteString;
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.Deployment;
@@ -40,6 +41,9 @@ public final class ActivityReport implements AutoCloseable {
   /** How many of the busiest files status and the metrics show. */
   private static final int HOT_FILES = 3;
 
+  /** How many locks and waits a report on all files has. */
+  private static final int MOST_LOCKS = 200;
+
   private final ClusterActivity cluster;
   private final KnownPeers peers;
   private final Troubles troubles;
@@ -66,12 +70,15 @@ public final class ActivityReport implements AutoCloseable {
     int files = number(request.files(), 20);
     List<ClusterActivity.Host> answers =
         ask(
-            ActivityQuery.newBuilder()
+            ClusterLocks.query(List.of())
                 .setSeconds(number(request.seconds(), 1))
                 .setMostFiles(files)
                 .build());
     NodeStatus.Service service = metadata.get();
-    List<ClusterActivity.Host> hosts = withPresentNames(answers, service);
+    List<ClusterActivity.Host> hosts =
+        withPresentNames(answers.stream().filter(one -> !one.node().program()).toList(), service);
+    ClusterLocks locks = new ClusterLocks(answers);
+    locks.findHolders(cluster::askSome);
     ClusterHealth health = health(hosts, service, List.of(), files);
     return new ActivityReply(
         System.currentTimeMillis(),
@@ -81,7 +88,14 @@ public final class ActivityReport implements AutoCloseable {
         health.persisted(),
         service,
         health.hurtFiles(),
-        health.troubles());
+        health.troubles(),
+        locks.named(MOST_LOCKS, inodes -> presentPaths(inodes, service)));
+  }
+
+  /** Asks all living nodes and programs. */
+  public Locks locksOf(long inode) {
+    ActivityQuery query = ClusterLocks.query(List.of(inode)).build();
+    return new ClusterLocks(cluster.ask(peers.freshNodes(), query)).unnamed();
   }
 
   /** Asks the metadata service and all living nodes what is wrong. */
@@ -107,7 +121,11 @@ public final class ActivityReport implements AutoCloseable {
 
   private List<ClusterActivity.Host> withPresentNames(
       List<ClusterActivity.Host> hosts, NodeStatus.Service service) {
-    return PresentNames.in(hosts, inodes -> service.reachable() ? peers.pathsOf(inodes) : Map.of());
+    return PresentNames.in(hosts, inodes -> presentPaths(inodes, service));
+  }
+
+  private Map<Long, ByteString> presentPaths(List<Long> inodes, NodeStatus.Service service) {
+    return service.reachable() ? peers.pathsOf(inodes) : Map.of();
   }
 
   private ClusterHealth health(
@@ -168,7 +186,7 @@ public final class ActivityReport implements AutoCloseable {
   public void collect(ClusterHistory history) {
     Set<String> living =
         peers.nodes().stream()
-            .filter(ClusterNode::alive)
+            .filter(node -> node.alive() && !node.program())
             .map(ClusterNode::name)
             .collect(Collectors.toSet());
     int seconds = history.missingSeconds(living, System.currentTimeMillis());

@@ -15,7 +15,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The nodes of the cluster as the metadata service listed them last. Safe for use by many threads.
+ * The nodes of the cluster as the metadata service listed them last, with the programs that have no mount. Safe for use by many threads.
  */
 public final class KnownPeers {
   private static final Duration FRESH = Duration.ofSeconds(2);
@@ -41,7 +41,7 @@ public final class KnownPeers {
 
   private Listing ask() {
     try {
-      last = own.nodesBy(impatient).stream().filter(node -> !node.program()).toList();
+      last = own.nodesBy(impatient);
       return new Listing(last, true);
     } catch (FsException e) {
       return new Listing(last, false);
@@ -104,6 +104,6 @@ public final class KnownPeers {
   }
 
   long count(boolean alive) {
-    return nodes().stream().filter(node -> node.alive() == alive).count();
+    return nodes().stream().filter(node -> !node.program() && node.alive() == alive).count();
   }
 }

@@ -101,6 +101,8 @@ class ContainerViewsIT {
         regionfs quota set private/patient-4711.d --files 9; regionfs quota set given --bytes 8M
         regionfs cache add ~/patient-4711 private/patient-4711.cache
         stat -c %i private private/{link,patient-4711.cache,empty} >~/inodes
+        exec 3<private/patient-4711 4<given/file 5>given/unreadable; chmod 200 given/unreadable
+        flock 3; flock 4; flock -s 5 # the loop keeps them
         while sleep 0.1; do cat private/patient-4711; done >/dev/null 2>&1 &
         END""");
   }
@@ -183,6 +185,16 @@ class ContainerViewsIT {
         .contains("All is well", "may only lower the quota", "7.0 MiB", "given/sub", "evicted")
         .contains("origin is another directory for the node")
         .doesNotContain(MARK);
+  }
+
+  @Test
+  void aContainerLearnsOnlyOfLocksInFilesThatItCanRead() throws Exception {
+    assertThat(run("guest regionfs top -n1 /mnt/r"))
+        .containsPattern("exclusive flock +/private/")
+        .contains("shared flock");
+    assertThat(inside(GIVEN, "regionfs top -n1 /opt; regionfs region /opt/unreadable"))
+        .containsPattern("exclusive flock +/given/file")
+        .doesNotContain("private", "shared flock");
   }
 
   @Test

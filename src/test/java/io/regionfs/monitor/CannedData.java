@@ -1,5 +1,6 @@
 package io.regionfs.monitor;
 
+import io.regionfs.admin.Locks;
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.CacheUse;
 import io.regionfs.admin.Json;
@@ -39,6 +40,14 @@ final class CannedData implements WebPage.Source {
       new CacheUse(CacheUse.REPLICAS, null, 9, 1 << 28, 1, 2, 4L, null, null);
   private static final Persisted PERSISTED =
       new Persisted("host-1", "/ck", FILE, 12, 1_799_999_700_000L, 2, 1 << 20, "quiet", "no space");
+
+  private static final Locks LOCKS =
+      new Locks(
+          List.of(
+              new Locks.Use(5, FILE, "<i>", false, "fcntl", true, 8, null, 3, List.of(41L), 7_000L),
+              new Locks.Use(6, null, "host-1", true, "flock", false, 0, null, 1, List.of(), null)),
+          2,
+          List.of("<u>"));
 
   private static final String CURE =
       "mount with --state-dir, see 'regionfs find --away', or run: regionfs host forget 'a b'";
@@ -82,6 +91,8 @@ final class CannedData implements WebPage.Source {
             List.of(COPIES, ORIGIN, CACHE),
             "persisted",
             List.of(PERSISTED),
+            "locks",
+            LOCKS,
             "metadata",
             Map.of(
                 "reachable",

@@ -1,5 +1,6 @@
 package io.regionfs.cli.files;
 
+import io.regionfs.cli.status.LockText;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.FileMessages;
@@ -27,9 +28,10 @@ import picocli.CommandLine.Spec;
     name = "region",
     sortOptions = false,
     description = {
-      "Show which hosts have a file's bytes.",
+      "Show which hosts have a file's bytes, and who holds its locks.",
       "%nShows the file's home, parts, copies, seal and health, its size, and how much of its"
-          + " memory is registered for remote access.",
+          + " memory is registered for remote access. If you may read the file, it also lists the programs"
+          + " of all hosts that hold a lock on it, or wait.",
       "%nIn JSON, 'layout' has the version, the parts and the health: well, degraded, away or"
           + " lost. 'seal.cachedAt' names the hosts that have cached all of a sealed file.%n"
     },
@@ -55,13 +57,17 @@ public final class RegionCommand implements Callable<Integer> {
             .askForJson(
                 ControlCommand.REGION,
                 new FileMessages.Describe(
-                    file.inode(), file.node().control().pathInMount(file.path())));
+                    file.inode(), file.node().control().pathInMount(file.path()), true));
     if (spec != null) {
       PrintWriter out = spec.commandLine().getOut();
       if (json) {
         out.println(Json.write(region));
       } else {
-        print(Json.convert(region, FileMessages.Description.class), out);
+        FileMessages.Description description = Json.convert(region, FileMessages.Description.class);
+        print(description, out);
+        if (description.locks() != null) {
+          LockText.print(description.locks(), out);
+        }
       }
       out.flush();
     }

@@ -43,8 +43,8 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Show the load of all hosts and the busiest files, live.",
-      "%nShows each host's memory, request rates, throughput and latency, then the"
-          + " busiest files and any trouble. Press h for help and q to quit. Without a"
+      "%nShows each host's memory, request rates, throughput and latency, who holds a lock or"
+          + " waits, the busiest files and any trouble. Press h for help and q to quit. Without a"
           + " terminal, it prints a table at each refresh.",
       "%nIn JSON, each host has the caches' bytes as cacheReadBytes, diskReadBytes and"
           + " loadedBytes. Each of the 'files' has the hosts that store it (storedAt), and those"

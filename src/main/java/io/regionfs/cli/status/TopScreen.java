@@ -53,6 +53,7 @@ final class TopScreen implements AutoCloseable {
           "R-LAT …     the mean latency of reads (R), writes (W) and other requests (O)",
           "OTHER/s     lookups, opens, closes, locks, directory and attribute changes",
           "PASSTHRU    files that are open by passthrough; Linux does not count their I/O",
+          "PROCESS     holds a lock or waits; +3: three more locks or waits of this kind",
           "Page cache  opens of other hosts' files with cached pages (hits) or without",
           "            (misses), and files whose pages were recalled",
           "",

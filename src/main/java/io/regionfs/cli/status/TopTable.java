@@ -1,5 +1,6 @@
 package io.regionfs.cli.status;
 
+import io.regionfs.admin.Locks;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
@@ -28,6 +29,9 @@ final class TopTable {
   private static final DateTimeFormatter CLOCK = DateTimeFormatter.ofPattern("HH:mm:ss");
 
   private static final int FIGURE_COLUMNS = 5;
+
+  /** So that the busiest files stay on the screen. */
+  private static final int MOST_LOCKS = 10;
 
   /** What hosts are sorted by. */
   enum Order {
@@ -67,7 +71,7 @@ final class TopTable {
   }
 
   /**
-   * @param skip how many problems, hosts, caches and files are left out at the beginning
+   * @param skip how many problems, hosts, caches, locks and files are left out at the beginning
    */
   static List<Line> of(
       ActivityReply report, Order order, boolean reverse, int skip, Screen screen) {
@@ -86,6 +90,9 @@ final class TopTable {
     if (!report.persisted().isEmpty()) {
       table.plain("");
       report.persisted().forEach(one -> table.plain(PersistedText.line(one, report.time())));
+    }
+    if (report.locks() != null) {
+      table.locks(report.locks(), skip);
     }
     List<ActivityReply.FileUse> files = report.files();
     if (!files.isEmpty()) {
@@ -209,6 +216,19 @@ final class TopTable {
           count((double) host.passthroughFiles()));
     }
     add(table, skip, row -> hosts.get(row).isUp() ? Style.PLAIN : Style.TROUBLE);
+  }
+
+  private void locks(Locks locks, int skip) {
+    List<Locks.Use> shown = locks.uses().stream().skip(skip).limit(MOST_LOCKS).toList();
+    List<String> gaps =
+        LockText.gaps(locks.omitted() + locks.uses().size() - shown.size(), locks.silent());
+    if (!shown.isEmpty() || !gaps.isEmpty()) {
+      plain("");
+    }
+    if (!shown.isEmpty()) {
+      add(LockText.table(shown), 0, row -> Style.PLAIN);
+    }
+    gaps.forEach(this::plain);
   }
 
   private void files(List<ActivityReply.FileUse> files, int skip) {

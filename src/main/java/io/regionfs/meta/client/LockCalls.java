@@ -1,5 +1,6 @@
 package io.regionfs.meta.client;
 
+import java.util.List;
 import io.regionfs.meta.DelegatedDirectories;
 import io.regionfs.meta.Lock;
 import io.regionfs.meta.LockProtocol;
@@ -197,6 +198,11 @@ final class LockCalls implements AutoCloseable {
             .apply(Query.newBuilder().setConflictingLock(LockProtocol.message(file, self, lock)))
             .getLock();
     return reply.hasConflicting() ? LockProtocol.lock(reply.getConflicting(), self) : null;
+  }
+
+  /** See {@link MetadataClient#ownLocks}. */
+  List<OwnLock> all() {
+    return state.all();
   }
 
   /** See {@link MetadataClient#giveUpKeptPlaces}. */

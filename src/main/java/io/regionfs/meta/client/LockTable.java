@@ -1,5 +1,9 @@
 package io.regionfs.meta.client;
 
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.OptionalLong;
+import java.util.NavigableMap;
 import io.regionfs.meta.Lock;
 import io.regionfs.model.LockRanges;
 import java.util.ArrayList;
@@ -20,8 +24,18 @@ final class LockTable {
 
   /**
    * @param latest the owner's last request
+   * @param since when each range was taken or last extended, by its first byte
    */
-  private record Held(LockRanges ranges, Lock latest) {
+  private record Held(LockRanges ranges, Lock latest, NavigableMap<Long, OptionalLong> since) {
+    /** To be called when these bytes have been released, or locked anew. */
+    void forgetTimes(long first, long last) {
+      Map.Entry<Long, OptionalLong> cut = since.floorEntry(last);
+      since.subMap(first, true, last, true).clear();
+      if (cut != null && last != Long.MAX_VALUE && ranges.find(last + 1, last + 1, false) != null) {
+        since.putIfAbsent(last + 1, cut.getValue());
+      }
+    }
+
     Lock on(LockRanges.Range range) {
       return new Lock(
           latest.owner(),
@@ -38,24 +52,54 @@ final class LockTable {
     return own == null ? new LockRanges() : own.ranges;
   }
 
-  /** Returns whether exclusive bytes have become shared. */
-  boolean hold(Lock lock) {
-    LockRanges ranges = rangesOf(lock);
-    boolean weakens = !lock.exclusive() && ranges.find(lock.first(), lock.last(), true) != null;
-    ranges.set(lock.first(), lock.last(), lock.exclusive());
-    held.put(new Owner(lock), new Held(ranges, lock));
+  /**
+   * Returns whether exclusive bytes have become shared.
+   *
+   * @param nanos the present time; empty if the lock was taken at an unknown one
+   */
+  boolean hold(Lock lock, OptionalLong nanos) {
+    Held before = held.get(new Owner(lock));
+    Held own =
+        before == null
+            ? new Held(new LockRanges(), lock, new TreeMap<>())
+            : new Held(before.ranges, lock, before.since);
+    held.put(new Owner(lock), own);
+    if (own.ranges.covers(lock.first(), lock.last(), lock.exclusive())) {
+      return false;
+    }
+    boolean weakens = !lock.exclusive() && own.ranges.find(lock.first(), lock.last(), true) != null;
+    own.ranges.set(lock.first(), lock.last(), lock.exclusive());
+    LockRanges.Range merged =
+        Objects.requireNonNull(own.ranges.find(lock.first(), lock.last(), false));
+    own.forgetTimes(merged.first(), merged.last());
+    own.since.put(merged.first(), nanos);
     return weakens;
   }
 
   /** Returns whether the owner had any of the bytes. */
   boolean release(Lock range) {
-    LockRanges ranges = rangesOf(range);
-    boolean had = ranges.find(range.first(), range.last(), false) != null;
-    ranges.clear(range.first(), range.last());
-    if (ranges.isEmpty()) {
+    Held own = held.get(new Owner(range));
+    if (own == null) {
+      return false;
+    }
+    boolean had = own.ranges.find(range.first(), range.last(), false) != null;
+    own.ranges.clear(range.first(), range.last());
+    if (own.ranges.isEmpty()) {
       held.remove(new Owner(range));
+    } else {
+      own.forgetTimes(range.first(), range.last());
     }
     return had;
+  }
+
+  /**
+   * Since when all bytes of a lock have been held.
+   *
+   * @param lock one of {@link #all}
+   */
+  OptionalLong since(Lock lock) {
+    Held own = Objects.requireNonNull(held.get(new Owner(lock)));
+    return Objects.requireNonNull(own.since.get(lock.first()));
   }
 
   /** Whether the owner has this lock, or a stronger one. */

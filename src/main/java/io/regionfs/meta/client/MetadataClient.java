@@ -433,6 +433,11 @@ public final class MetadataClient implements Metadata {
     return locks.grantsLocks(inode);
   }
 
+  /** The locks that this node's programs hold or wait for. Does not wait. */
+  public List<OwnLock> ownLocks() {
+    return locks.all();
+  }
+
   @Override
   public void onLocksLost(Runnable listener) {
     locks.onLocksLost(listener);

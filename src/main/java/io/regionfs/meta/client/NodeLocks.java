@@ -1,5 +1,6 @@
 package io.regionfs.meta.client;
 
+import java.util.OptionalLong;
 import io.regionfs.meta.Lock;
 import io.regionfs.meta.LockProtocol;
 import io.regionfs.model.Errno;
@@ -55,6 +56,9 @@ final class NodeLocks {
 
     /** Of an earlier process: no thread takes the outcome before the kernel sends it again. */
     private boolean inherited;
+
+    /** When the program asked; empty if it asked an earlier process. */
+    private OptionalLong since = OptionalLong.empty();
 
     private LockOutcome outcome = LockOutcome.getDefaultInstance();
     private CompletableFuture<Void> decided = new CompletableFuture<>();
@@ -158,8 +162,9 @@ final class NodeLocks {
     return (leased && isAlone(id)) || file.held.includes(lock) ? hold(file, lock) : Next.ASK;
   }
 
-  private static Next hold(File file, Lock lock) {
-    return file.held.hold(lock) && !file.alone ? Next.REPORT : Next.NOTHING;
+  private Next hold(File file, Lock lock) {
+    boolean weakens = file.held.hold(lock, OptionalLong.of(environment.nanos()));
+    return weakens && !file.alone ? Next.REPORT : Next.NOTHING;
   }
 
   private static FsException tooMany(InodeId id) {
@@ -183,7 +188,9 @@ final class NodeLocks {
         return known;
       }
     }
-    return add(id, lock, wait);
+    Pending request = add(id, lock, wait);
+    request.since = OptionalLong.of(environment.nanos());
+    return request;
   }
 
   private Pending add(InodeId id, Lock lock, boolean wait) {
@@ -238,6 +245,28 @@ final class NodeLocks {
           }
         });
     return changed;
+  }
+
+  /** Being alone with a file is no lock, and a request that cannot wait is no wait. */
+  synchronized List<OwnLock> all() {
+    long now = environment.nanos();
+    List<OwnLock> all = new ArrayList<>();
+    files.forEach(
+        (id, file) -> {
+          for (Lock lock : file.held.all()) {
+            all.add(new OwnLock(id, lock, false, age(file.held.since(lock), now)));
+          }
+          for (Pending request : file.requests.values()) {
+            if (request.waits && !request.outcome.getDecided()) {
+              all.add(new OwnLock(id, request.lock, true, age(request.since, now)));
+            }
+          }
+        });
+    return all;
+  }
+
+  private static @Nullable Duration age(OptionalLong since, long now) {
+    return since.isPresent() ? Duration.ofNanos(now - since.getAsLong()) : null;
   }
 
   // ---- delegated files
@@ -369,7 +398,7 @@ final class NodeLocks {
     for (int i = 0; i < kept.getLocksCount(); i++) {
       FileLock lock = kept.getLocks(i);
       if (!lost.contains(i)) {
-        file(new InodeId(lock.getInode())).held.hold(LockProtocol.lock(lock, node));
+        file(new InodeId(lock.getInode())).held.hold(LockProtocol.lock(lock, node), OptionalLong.empty());
       }
     }
     for (FileLock wait : resumed.getWaitsList()) {

@@ -69,9 +69,13 @@ public final class ClusterActivity implements AutoCloseable {
     threads = DaemonThreads.pool(THREADS, "activity-ask");
   }
 
-  /** Asks the living ones of these nodes, all at once. Keeps their order. */
+  /**
+   * Asks the living ones of these nodes, all at once. Keeps their order. Programs without a mount
+   * are left out, unless the query asks for locks.
+   */
   public List<Host> ask(List<ClusterNode> nodes, ActivityQuery query) {
-    List<Host> hosts = askSome(nodes, query);
+    List<Host> hosts =
+        askSome(nodes.stream().filter(node -> !node.program() || query.hasLocks()).toList(), query);
     closeOthers(nodes);
     return hosts;
   }

@@ -1,5 +1,8 @@
 package io.regionfs.monitor.activity;
 
+import io.regionfs.proto.LockUses;
+import io.regionfs.proto.LockUse;
+import io.regionfs.client.OwnLockUses;
 import com.google.protobuf.ByteString;
 import io.regionfs.cache.copies.CacheStatus;
 import io.regionfs.cache.copies.CachedCopies;
@@ -60,6 +63,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   private final Replicator replicator;
   private final List<ByteCounts> ways;
   private final CacheUses origins;
+  private final OwnLockUses locks;
   private final Supplier<String> trouble;
   private final PersistReports persisted = new PersistReports(System::nanoTime);
   private final ActivityLog log;
@@ -91,8 +95,10 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
       Replicator replicator,
       RemoteTraffic remote,
       CacheUses origins,
+      OwnLockUses locks,
       Supplier<String> trouble) {
     this.origins = origins;
+    this.locks = locks;
     this.mount = mount;
     this.activity = mount.activity();
     this.lent = lent;
@@ -158,6 +164,9 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     if (files > 0) {
       answer.mergeFrom(contents(files));
     }
+    if (query.hasLocks()) {
+      answer.setLocks(withPaths(locks.answer(query.getLocks())));
+    }
     return answer
         .setNow(log.latest(query.getSeconds()))
         .setLentBytes(memory.budgetBytes())
@@ -178,6 +187,17 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         .addAllCached(query.getCachedOfList().stream().filter(this::isCached).toList())
         .addAllHistory(log.history(query.getHistorySeconds(), System.nanoTime()))
         .build();
+  }
+
+  private LockUses.Builder withPaths(LockUses uses) {
+    LockUses.Builder named = uses.toBuilder();
+    for (LockUse use : uses.getUsesList()) {
+      ByteString path = path(use.getInode());
+      if (!path.isEmpty()) {
+        named.putPaths(use.getInode(), path);
+      }
+    }
+    return named;
   }
 
   private boolean isCached(long inode) {

@@ -4,6 +4,7 @@
 const NOW_MILLIS = 2000;
 const HISTORY_MILLIS = 10000;
 const MANY_HOSTS = 12;
+const MOST_PROCESSES = 4;
 
 const find = (id) => document.getElementById(id);
 
@@ -205,6 +206,33 @@ function showPersisted(directories, now) {
   ]);
 }
 
+function lockText({kind, exclusive, first, last}) {
+  const lock = `${exclusive ? 'exclusive' : 'shared'} ${kind}`;
+  return first === 0 && last === null ? lock : `${lock}, bytes ${first}-${last ?? 'end'}`;
+}
+
+function showLocks({uses, omitted, silent}) {
+  const processes = (use) => {
+    const named = use.processes.slice(0, MOST_PROCESSES);
+    const more = use.count - Math.max(1, named.length);
+    return (named.join(', ') || '?') + (more > 0 ? ` +${more}` : '');
+  };
+  showTable(find('locks'), uses, [
+    ['File', nameOf],
+    ['Host', (use) => use.host],
+    ['Process', processes],
+    ['State', (use) => (use.waits ? 'waits' : 'holds')],
+    ['Lock', lockText],
+    ['For', (use) => (use.ageMillis === null ? null : Format.age(use.ageMillis / 1000))],
+  ]);
+  const gaps = [
+    omitted > 0 && `${Format.of(omitted, 'more is', 'more are')} not shown.`,
+    silent.length > 0 && `No answer about locks from ${silent.join(', ')} (silent, or an older release).`,
+  ].filter(Boolean);
+  document.querySelector('#locks .note').textContent = gaps.join(' ');
+  find('locks').hidden &&= gaps.length === 0;
+}
+
 function showFiles(files) {
   const rows = document.querySelector('#files tbody');
   rows.replaceChildren();
@@ -263,6 +291,7 @@ function showNow(report) {
   report.hosts.forEach((host, i) => showHost(cards[i], host));
   showCaches(report.caches);
   showPersisted(report.persisted ?? [], report.time);
+  if (report.locks) showLocks(report.locks);
   showFiles(report.files);
   showMetadata(report.metadata);
 }

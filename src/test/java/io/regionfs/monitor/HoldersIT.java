@@ -1,0 +1,91 @@
+package io.regionfs.monitor;
+
+import static io.regionfs.testing.Polling.awaitPassed;
+import static java.nio.file.StandardOpenOption.READ;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.admin.ControlCommand;
+import io.regionfs.admin.FileMessages;
+import io.regionfs.admin.Locks;
+import io.regionfs.testing.cluster.ClusterFixture;
+import io.regionfs.testing.cluster.JsonFields;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.channels.FileChannel;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+
+/** {@code region} and {@code top} show who holds a lock, and who waits. */
+class HoldersIT {
+  /** Has its lock until its input ends. */
+  private static Process flock(ClusterFixture mounts, Path file) throws IOException {
+    return mounts.shell.start("flock", "--no-fork", file, "cat");
+  }
+
+  private static void end(Process holder) throws Exception {
+    holder.getOutputStream().close();
+    assertThat(holder.waitFor()).isZero();
+  }
+
+  private static void awaitUses(ClusterFixture mounts, Path file, String... expected)
+      throws IOException {
+    FileMessages.Describe question =
+        new FileMessages.Describe((Long) Files.getAttribute(file, "unix:ino"), null, true);
+    awaitPassed(
+        () -> {
+          Locks locks =
+              mounts.node(file.getParent()).control().ask(ControlCommand.REGION, question).locks();
+          assertThat(Objects.requireNonNull(locks).silent()).isEmpty();
+          assertThat(locks.uses())
+              .extracting(use -> use.host() + (use.waits() ? " waits" : " holds"))
+              .isEqualTo(List.of(expected));
+        });
+  }
+
+  @Test
+  void holdersAndWaitersAreShownButNoHostThatOnlyKeepsTheRight() throws Exception {
+    try (ClusterFixture mounts = new ClusterFixture()) {
+      Path one = mounts.newMountPoint("one");
+      Path two = mounts.newMountPoint("two");
+      mounts.mount(one).succeeded();
+      mounts.join(two, one);
+      Path here = Files.writeString(one.resolve("a\033b"), "12345678");
+      Path there = two.resolve(here.getFileName());
+
+      end(flock(mounts, here));
+      awaitUses(mounts, there);
+      Process holder = flock(mounts, here); // its host grants this one by itself
+      awaitUses(mounts, there, "one holds");
+      Process waiter = flock(mounts, there);
+      awaitUses(mounts, there, "one holds", "two waits");
+
+      Object service = JsonFields.map(mounts.status(one), "node").get("rpcAddress");
+      Map<String, ?> settings = Map.of("secretFile", mounts.secret(), "name", "java");
+      try (FileSystem files = FileSystems.newFileSystem(URI.create("regionfs://" + service), settings);
+          FileChannel channel = FileChannel.open(files.getPath("/" + here.getFileName()), READ)) {
+        assertThat(channel.lock(2, 4, true).isValid()).isTrue();
+        assertThat(mounts.regionfs("region", there).succeeded().out())
+            .containsPattern("holds: +one, process " + holder.pid() + ": exclusive flock, for \\d+ s")
+            .containsPattern("holds: +java, process \\d+: shared fcntl 2-5")
+            .containsPattern("waits: +two, process " + waiter.pid() + ": exclusive flock");
+        assertThat(mounts.regionfs("top", "-n1", one).succeeded().out())
+            .contains("2 hosts up")
+            .containsPattern("one +" + holder.pid() + " +holds +\\d+ s exclusive flock +/a\\\\u001bb")
+            .containsPattern("two +" + waiter.pid() + " +waits");
+      }
+
+      end(holder);
+      awaitUses(mounts, here, "two holds");
+      end(waiter);
+      awaitUses(mounts, here);
+      mounts.end(two);
+      mounts.end(one);
+    }
+  }
+}
