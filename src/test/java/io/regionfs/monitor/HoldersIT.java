@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 class HoldersIT {
   /** Has its lock until its input ends. */
   private static Process flock(ClusterFixture mounts, Path file) throws IOException {
-    return mounts.shell.start("flock", "--no-fork", file, "cat");
+    return mounts.shell.startWithInput("flock", "--no-fork", file, "cat");
   }
 
   private static void end(Process holder) throws Exception {
