@@ -1,6 +1,5 @@
 package io.regionfs.cli;
 
-import io.regionfs.cli.options.Hints;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.bench.BenchCommand;
 import io.regionfs.cli.bench.FabricCommand;
@@ -25,6 +24,7 @@ import io.regionfs.cli.mount.MountCommand;
 import io.regionfs.cli.mount.RestartCommand;
 import io.regionfs.cli.mount.SecretCommand;
 import io.regionfs.cli.mount.UmountCommand;
+import io.regionfs.cli.options.Hints;
 import io.regionfs.cli.options.ValueSyntax;
 import io.regionfs.cli.output.EscapingWriter;
 import io.regionfs.cli.output.ExitCodes;

@@ -1,8 +1,5 @@
 package io.regionfs.client;
 
-import io.regionfs.proto.Reply;
-import io.regionfs.proto.ActivityQuery;
-import io.regionfs.proto.Activity;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.auth.ClusterSecret;
 import io.regionfs.data.parts.ClusterRegions;
@@ -21,6 +18,9 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.origin.OriginClient;
 import io.regionfs.posix.Architecture;
+import io.regionfs.proto.Activity;
+import io.regionfs.proto.ActivityQuery;
+import io.regionfs.proto.Reply;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcServer;
 import io.regionfs.verbs.Fabric;

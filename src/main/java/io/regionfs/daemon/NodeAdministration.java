@@ -1,6 +1,5 @@
 package io.regionfs.daemon;
 
-import io.regionfs.client.OwnLockUses;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.ControlServer;
@@ -10,6 +9,7 @@ import io.regionfs.admin.MountChannel;
 import io.regionfs.admin.Platform;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
+import io.regionfs.client.OwnLockUses;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
 import io.regionfs.client.Transports;

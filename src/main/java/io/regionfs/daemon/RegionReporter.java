@@ -1,9 +1,8 @@
 package io.regionfs.daemon;
 
-import java.util.function.LongFunction;
-import io.regionfs.admin.Locks;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.FileMessages;
+import io.regionfs.admin.Locks;
 import io.regionfs.client.Addresses;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Export;
@@ -37,6 +36,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,7 +50,8 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
   /**
    * @param locks of an inode; null if the user may not know them
    */
-  FileMessages.Description report(FileMessages.Describe request, @Nullable LongFunction<Locks> locks) {
+  FileMessages.Description report(
+      FileMessages.Describe request, @Nullable LongFunction<Locks> locks) {
     InodeId inode = new InodeId(request.inode());
     Attributes attributes = metadata.attributes(inode);
     if (attributes.hasOrigin()) {

@@ -1,8 +1,8 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.Locks;
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.CacheUse;
+import io.regionfs.admin.Locks;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.NodeStatus.Trouble;
 import io.regionfs.admin.Remedy;

@@ -1,10 +1,10 @@
 package io.regionfs.monitor;
 
-import io.regionfs.admin.Locks;
 import com.google.protobuf.ByteString;
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.Deployment;
 import io.regionfs.admin.HostMessages;
+import io.regionfs.admin.Locks;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.admin.Persisted;
 import io.regionfs.client.Addresses;

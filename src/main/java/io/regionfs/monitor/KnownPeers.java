@@ -15,7 +15,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The nodes of the cluster as the metadata service listed them last, with the programs that have no mount. Safe for use by many threads.
+ * The nodes of the cluster as the metadata service listed them last, with the programs that have no
+ * mount. Safe for use by many threads.
  */
 public final class KnownPeers {
   private static final Duration FRESH = Duration.ofSeconds(2);

@@ -1,9 +1,9 @@
 package io.regionfs.monitor;
 
-import io.regionfs.admin.Locks;
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.CacheUse;
 import io.regionfs.admin.Json;
+import io.regionfs.admin.Locks;
 import io.regionfs.admin.Persisted;
 import java.util.ArrayList;
 import java.util.HashMap;

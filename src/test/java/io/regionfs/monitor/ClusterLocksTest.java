@@ -43,7 +43,9 @@ class ClusterLocksTest {
                     new Host(node(4, false), null, "")))
             .unnamed();
     assertThat(locks.silent()).containsExactly("h2", "h3");
-    assertThat(locks.uses()).extracting(Locks.Use::host, Locks.Use::path).containsExactly(tuple("h1", null));
+    assertThat(locks.uses())
+        .extracting(Locks.Use::host, Locks.Use::path)
+        .containsExactly(tuple("h1", null));
   }
 
   @Test
@@ -59,7 +61,9 @@ class ClusterLocksTest {
     assertThat(locks.uses())
         .extracting(Locks.Use::path, Locks.Use::host, Locks.Use::waits)
         .containsExactly(
-            tuple("/renamed", "h2", false), tuple("/renamed", "h1", true), tuple("/seen5", "h2", false));
+            tuple("/renamed", "h2", false),
+            tuple("/renamed", "h1", true),
+            tuple("/seen5", "h2", false));
     assertThat(locks.omitted()).isEqualTo(78);
   }
 }

@@ -22,6 +22,7 @@ import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
 /** {@code region} and {@code top} show who holds a lock, and who waits. */
+@SuppressWarnings("try") // closing a cluster waits
 class HoldersIT {
   /** Has its lock until its input ends. */
   private static Process flock(ClusterFixture mounts, Path file) throws IOException {
@@ -67,16 +68,19 @@ class HoldersIT {
 
       Object service = JsonFields.map(mounts.status(one), "node").get("rpcAddress");
       Map<String, ?> settings = Map.of("secretFile", mounts.secret(), "name", "java");
-      try (FileSystem files = FileSystems.newFileSystem(URI.create("regionfs://" + service), settings);
+      try (FileSystem files =
+              FileSystems.newFileSystem(URI.create("regionfs://" + service), settings);
           FileChannel channel = FileChannel.open(files.getPath("/" + here.getFileName()), READ)) {
         assertThat(channel.lock(2, 4, true).isValid()).isTrue();
         assertThat(mounts.regionfs("region", there).succeeded().out())
-            .containsPattern("holds: +one, process " + holder.pid() + ": exclusive flock, for \\d+ s")
+            .containsPattern(
+                "holds: +one, process " + holder.pid() + ": exclusive flock, for \\d+ s")
             .containsPattern("holds: +java, process \\d+: shared fcntl 2-5")
             .containsPattern("waits: +two, process " + waiter.pid() + ": exclusive flock");
         assertThat(mounts.regionfs("top", "-n1", one).succeeded().out())
             .contains("2 hosts up")
-            .containsPattern("one +" + holder.pid() + " +holds +\\d+ s exclusive flock +/a\\\\u001bb")
+            .containsPattern(
+                "one +" + holder.pid() + " +holds +\\d+ s exclusive flock +/a\\\\u001bb")
             .containsPattern("two +" + waiter.pid() + " +waits");
       }
 

@@ -19,7 +19,8 @@ class CompilerIT extends CommonCluster {
 
   @Test
   void jobsReadWhatTheyShouldWhileC2CompilesTheDaemons() throws Exception {
-    assertThat(cluster.regionfs("status", cluster.mnt(1), "--verbose").out()).containsPattern("compiler: +C2");
+    assertThat(cluster.regionfs("status", cluster.mnt(1), "--verbose").out())
+        .containsPattern("compiler: +C2");
     long end = System.nanoTime() + LOAD.toNanos();
     for (int round = 0; System.nanoTime() - end < 0; round++) {
       String name = "jobs-" + round;

@@ -1,12 +1,12 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.cli.status.LockText;
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.FileMessages;
 import io.regionfs.admin.Json;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.cli.status.LockText;
 import io.regionfs.cli.status.StatusText;
 import io.regionfs.model.Counts;
 import java.io.PrintWriter;

@@ -1,7 +1,5 @@
 package io.regionfs.cli.mount;
 
-import io.regionfs.daemon.options.UnknownMountOptionException;
-import io.regionfs.cli.options.Hints;
 import io.regionfs.admin.CommandException;
 import io.regionfs.cli.lookup.Deployments;
 import io.regionfs.cli.options.Capacities;
@@ -9,6 +7,7 @@ import io.regionfs.cli.options.DiskCacheCheck;
 import io.regionfs.cli.options.DiskCacheOptions;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.cli.options.FurtherAddresses;
+import io.regionfs.cli.options.Hints;
 import io.regionfs.cli.options.LongOptionsInLists;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
@@ -24,6 +23,7 @@ import io.regionfs.daemon.Node;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
+import io.regionfs.daemon.options.UnknownMountOptionException;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.LogoutCleanup;
 import io.regionfs.daemon.state.MountDirectory;

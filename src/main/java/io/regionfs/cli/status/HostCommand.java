@@ -44,7 +44,9 @@ public final class HostCommand implements Runnable {
             ControlCommand.HOSTS,
             new ControlCommand.Empty(),
             (answer, out) ->
-                StatusText.hosts(answer.hosts(), true).lines(Screen.ofOutput()).forEach(out::println));
+                StatusText.hosts(answer.hosts(), true)
+                    .lines(Screen.ofOutput())
+                    .forEach(out::println));
     return ExitCodes.DONE;
   }
 

@@ -63,7 +63,8 @@ public final class LockText {
   static List<String> gaps(long omitted, List<String> silent) {
     List<String> gaps = new ArrayList<>();
     if (omitted > 0) {
-      gaps.add(Counts.of(omitted, "more lock or wait is", "more locks or waits are") + " not shown");
+      gaps.add(
+          Counts.of(omitted, "more lock or wait is", "more locks or waits are") + " not shown");
     }
     if (!silent.isEmpty()) {
       gaps.add(
@@ -77,7 +78,9 @@ public final class LockText {
   private static String processes(Locks.Use use, int most) {
     List<Long> named = use.processes().stream().limit(most).toList();
     String ids =
-        named.isEmpty() ? "?" : named.stream().map(String::valueOf).collect(Collectors.joining(","));
+        named.isEmpty()
+            ? "?"
+            : named.stream().map(String::valueOf).collect(Collectors.joining(","));
     long more = use.count() - Math.max(1, named.size());
     return more > 0 ? ids + " +" + more : ids;
   }

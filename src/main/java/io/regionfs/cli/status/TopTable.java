@@ -1,11 +1,11 @@
 package io.regionfs.cli.status;
 
-import io.regionfs.admin.Locks;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
 import io.regionfs.admin.ActivityReply;
 import io.regionfs.admin.ActivityReply.Host;
+import io.regionfs.admin.Locks;
 import io.regionfs.admin.NodeStatus;
 import io.regionfs.cli.output.Screen;
 import io.regionfs.cli.output.Table;

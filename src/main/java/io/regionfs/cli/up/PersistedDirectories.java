@@ -91,8 +91,7 @@ final class PersistedDirectories implements AutoCloseable {
 
   /** Fails for a wrong target, or another job's, before any host is started. */
   void openTargets() throws IOException, InterruptedException {
-    Schedule.Output output =
-        new Schedule.Output(this::announce, this::say, PersistOptions.EXCLUDE);
+    Schedule.Output output = new Schedule.Output(this::announce, this::say, PersistOptions.EXCLUDE);
     for (Map.Entry<Path, String> pair : plan.targets().entrySet()) {
       Target target = Targets.open(pair.getValue(), options.buckets(), command);
       Schedule schedule = new Schedule(pair.getKey(), target, plan.options(), output);

@@ -1,6 +1,5 @@
 package io.regionfs.meta.client;
 
-import java.util.List;
 import io.regionfs.meta.DelegatedDirectories;
 import io.regionfs.meta.Lock;
 import io.regionfs.meta.LockProtocol;
@@ -24,6 +23,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.threads.Environment;
 import io.regionfs.threads.Workers;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;

@@ -1,15 +1,15 @@
 package io.regionfs.meta.client;
 
-import java.util.Objects;
-import java.util.TreeMap;
-import java.util.OptionalLong;
-import java.util.NavigableMap;
 import io.regionfs.meta.Lock;
 import io.regionfs.model.LockRanges;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** The locks that this node's programs hold in one file. Not safe for use by several threads. */

@@ -1,6 +1,5 @@
 package io.regionfs.meta.client;
 
-import java.util.OptionalLong;
 import io.regionfs.meta.Lock;
 import io.regionfs.meta.LockProtocol;
 import io.regionfs.model.Errno;
@@ -24,6 +23,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -398,7 +398,9 @@ final class NodeLocks {
     for (int i = 0; i < kept.getLocksCount(); i++) {
       FileLock lock = kept.getLocks(i);
       if (!lost.contains(i)) {
-        file(new InodeId(lock.getInode())).held.hold(LockProtocol.lock(lock, node), OptionalLong.empty());
+        file(new InodeId(lock.getInode()))
+            .held
+            .hold(LockProtocol.lock(lock, node), OptionalLong.empty());
       }
     }
     for (FileLock wait : resumed.getWaitsList()) {

@@ -1,12 +1,10 @@
 package io.regionfs.monitor.activity;
 
-import io.regionfs.proto.LockUses;
-import io.regionfs.proto.LockUse;
-import io.regionfs.client.OwnLockUses;
 import com.google.protobuf.ByteString;
 import io.regionfs.cache.copies.CacheStatus;
 import io.regionfs.cache.copies.CachedCopies;
 import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.client.OwnLockUses;
 import io.regionfs.data.ByteCounts;
 import io.regionfs.data.homes.RemoteTraffic;
 import io.regionfs.fuse.FuseMount;
@@ -21,6 +19,8 @@ import io.regionfs.proto.ActivityQuery;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.FileMemory;
 import io.regionfs.proto.FileUse;
+import io.regionfs.proto.LockUse;
+import io.regionfs.proto.LockUses;
 import io.regionfs.proto.ReplicaCounts;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;

@@ -28,8 +28,7 @@ class StatusTextTest {
 
   private static List<String> print(String json, boolean verbose) {
     StringWriter text = new StringWriter();
-    NodeStatus status =
-        Json.convert(Json.parseObject(json), NodeStatus.class);
+    NodeStatus status = Json.convert(Json.parseObject(json), NodeStatus.class);
     StatusText.print(status, verbose, new PrintWriter(text, true));
     return text.toString().lines().toList();
   }
@@ -87,7 +86,8 @@ class StatusTextTest {
         STATUS
             .formatted(true, ", \"restarts\": {\"crashes\": 2}")
             .replace("\"secret\": true", "\"secret\": false")
-            .replace("\"never\"", "\"never\", \"lanes\": [{\"peer\": \"p\", \"trouble\": \"cut\"}]");
+            .replace(
+                "\"never\"", "\"never\", \"lanes\": [{\"peer\": \"p\", \"trouble\": \"cut\"}]");
     assertThat(String.join("\n", print(json, false)))
         .contains("access:     OPEN", "crashes:    2;", "link:       p: cut");
   }
@@ -104,7 +104,8 @@ class StatusTextTest {
         StatusText.hosts(
                 List.of(
                     host("a", "10.0.0.1:7470"),
-                    host("b", "[fd77:1111:2222:3333:4444:5555:6666:7777]:7470")), true)
+                    host("b", "[fd77:1111:2222:3333:4444:5555:6666:7777]:7470")),
+                true)
             .lines(new Screen(200, true));
     int fabric = lines.get(0).indexOf("fabric");
     assertThat(lines).hasSize(3);

@@ -1,8 +1,8 @@
 package io.regionfs.daemon.options;
 
-import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.regionfs.fs.options.Coherence;
 import io.regionfs.fs.options.Lifetime;
