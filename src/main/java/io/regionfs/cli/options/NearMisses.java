@@ -9,7 +9,7 @@ import java.util.TreeMap;
 /**
  * Finds the names that a user may have meant by an unknown one. Case, dashes, underscores and a
  * value do not count. A name is near if a few letters are mistyped, or if all words of one of the
- * two names are in the other, even abbreviated or mistyped.
+ * two names are in the other, even abbreviated or mistyped. The opposite of a name, with or without "no", is not near.
  */
 final class NearMisses {
   private static final int FAR = Integer.MAX_VALUE;
@@ -48,8 +48,10 @@ final class NearMisses {
   }
 
   private static int distance(List<String> typed, List<String> known) {
-    return Math.min(
-        typingErrors(String.join("", typed), String.join("", known)), wordDistance(typed, known));
+    String one = String.join("", typed);
+    String other = String.join("", known);
+    boolean isOpposite = one.equals("no" + other) || other.equals("no" + one);
+    return isOpposite ? FAR : Math.min(typingErrors(one, other), wordDistance(typed, known));
   }
 
   private static int wordDistance(List<String> typed, List<String> known) {
@@ -76,8 +78,8 @@ final class NearMisses {
 
   /** Letters that are missing, added, wrong or swapped (optimal string alignment distance). */
   private static int typingErrors(String one, String other) {
-    int longer = Math.max(one.length(), other.length());
-    int most = longer < SHORT_WORD ? 0 : longer < LONG_WORD ? 1 : 2;
+    int shorter = Math.min(one.length(), other.length());
+    int most = shorter < SHORT_WORD ? 0 : shorter < LONG_WORD ? 1 : 2;
     if (Math.abs(one.length() - other.length()) > most) {
       return FAR;
     }
