@@ -19,10 +19,12 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** {@code region} and {@code top} show who holds a lock, and who waits. */
 @SuppressWarnings("try") // closing a cluster waits
+@Tag("full")
 class HoldersIT {
   /** Has its lock until its input ends. */
   private static Process flock(ClusterFixture mounts, Path file) throws IOException {
@@ -41,7 +43,11 @@ class HoldersIT {
     awaitPassed(
         () -> {
           Locks locks =
-              mounts.node(file.getParent()).control().ask(ControlCommand.REGION, question).locks();
+              mounts
+                  .node(Objects.requireNonNull(file.getParent()))
+                  .control()
+                  .ask(ControlCommand.REGION, question)
+                  .locks();
           assertThat(Objects.requireNonNull(locks).silent()).isEmpty();
           assertThat(locks.uses())
               .extracting(use -> use.host() + (use.waits() ? " waits" : " holds"))

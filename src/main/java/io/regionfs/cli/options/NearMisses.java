@@ -9,7 +9,8 @@ import java.util.TreeMap;
 /**
  * Finds the names that a user may have meant by an unknown one. Case, dashes, underscores and a
  * value do not count. A name is near if a few letters are mistyped, or if all words of one of the
- * two names are in the other, even abbreviated or mistyped. The opposite of a name, with or without "no", is not near.
+ * two names are in the other, even abbreviated or mistyped. The opposite of a name, with or without
+ * "no", is not near.
  */
 final class NearMisses {
   private static final int FAR = Integer.MAX_VALUE;
