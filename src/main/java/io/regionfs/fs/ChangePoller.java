@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import java.util.function.Consumer;
 import io.regionfs.data.Region;
 import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.fs.options.Coherence;
@@ -48,6 +49,7 @@ final class ChangePoller implements AutoCloseable {
   private final Map<InodePages, Watched> watched = new ConcurrentHashMap<>();
   private final Workers workers;
   private final SharedRuns<InodePages> updates;
+  private volatile Consumer<InodePages> polled = pages -> {};
 
   /** Used by one task at a time, except for {@link #recalled}. */
   private static final class Watched {
@@ -81,6 +83,11 @@ final class ChangePoller implements AutoCloseable {
     this.isCurrent = isCurrent;
     this.workers = new Workers(environment, "page-watch", THREADS);
     this.updates = new SharedRuns<>(environment, Duration.ofSeconds(10));
+  }
+
+  /** The listener hears of each answered poll of a file that others may write. It must not wait. */
+  void onPolled(Consumer<InodePages> listener) {
+    polled = listener;
   }
 
   /** The kernel is about to get pages of this file. */
@@ -167,6 +174,9 @@ final class ChangePoller implements AutoCloseable {
       boolean needed =
           (one.pages.mayBeKept() && !isCurrent.test(inode)) || needsFirstUpdate(one.pages);
       long workNanos = needed ? update(one.pages, When.POLLED) : 0;
+      if (needed && !last) {
+        polled.accept(one.pages);
+      }
       if ((!needed || (last && !one.pages.isSettling())) && tryEnd(one)) {
         return;
       }

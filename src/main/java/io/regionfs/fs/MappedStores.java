@@ -22,9 +22,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings the stores into a home's mappings to the hosts that have the file open ({@link
- * BorrowedFiles}). Without passthrough these stores are in the page cache, and the node does not
- * hear of them. So it has the kernel write them back: for each open, and then at intervals.
+ * Brings the stores into this host's mappings to other hosts. Without passthrough these stores are
+ * in the page cache, and the node does not hear of them. So it has the kernel write them back:
+ *
+ * <ul>
+ *   <li>A home does so for the hosts that have the file open ({@link BorrowedFiles}): for each
+ *       open, and then at intervals.
+ *   <li>A borrower does so at intervals while it follows other hosts' changes ({@link
+ *       ChangePoller}), except under a lock ({@link UnlockedWriteBacks}).
+ * </ul>
  *
  * <p>A borrower holds no right here, so nothing is fenced when it falls silent. Thread-safe,
  * without locks.
@@ -32,7 +38,7 @@ import org.slf4j.LoggerFactory;
 final class MappedStores implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(MappedStores.class);
 
-  /** For so long after a borrower's last call, the file is written back. */
+  /** For so long after a borrower's last call, or the last poll, the file is written back. */
   static final Duration BORROWED = BorrowedFiles.RENEWAL.multipliedBy(3);
 
   /** An open waits no longer. It outlasts the lease of a silent backup. */
@@ -43,12 +49,13 @@ final class MappedStores implements AutoCloseable {
   private final Environment environment;
   private final OpenInodes inodes;
   private final TwinEvictor kernel;
+  private final UnlockedWriteBacks unlocked;
   private final Workers workers;
 
   /** The files whose next write-back is scheduled. */
   private final Set<InodePages> followed = ConcurrentHashMap.newKeySet();
 
-  /** Those of them whose last write-back has brought nothing. One sweep serves them all. */
+  /** Those of them whose last turn has written nothing back. One sweep serves them all. */
   private final Queue<InodePages> idle = new ConcurrentLinkedQueue<>();
 
   private final AtomicBoolean sweeping = new AtomicBoolean();
@@ -56,10 +63,11 @@ final class MappedStores implements AutoCloseable {
   /** The write-backs that attaching hosts wait for. */
   private final Map<InodePages, CompletableFuture<Void>> attaching = new ConcurrentHashMap<>();
 
-  MappedStores(Environment environment, OpenInodes inodes, TwinEvictor kernel) {
+  MappedStores(Environment environment, OpenInodes inodes, TwinEvictor kernel, HeldLocks locks) {
     this.environment = environment;
     this.inodes = inodes;
     this.kernel = kernel;
+    this.unlocked = new UnlockedWriteBacks(environment, locks);
     this.workers = new Workers(environment, "mapped-stores", THREADS);
   }
 
@@ -139,6 +147,20 @@ final class MappedStores implements AutoCloseable {
             });
   }
 
+  /** The home has answered a poll for other hosts' changes. Does not wait. */
+  void onPolled(InodePages pages) {
+    pages.shareUntil(environment.nanos() + BORROWED.toNanos());
+    follow(pages);
+  }
+
+  /** See {@link UnlockedWriteBacks#awaitEnd}. */
+  void awaitTimedWriteBack(InodeId inode) {
+    InodePages pages = inodes.pages(inode);
+    if (pages != null) {
+      unlocked.awaitEnd(pages);
+    }
+  }
+
   /** Begins to write the file back at intervals, if that is needed now. Does not wait. */
   void follow(InodePages pages) {
     if (isNeeded(pages) && followed.add(pages)) {
@@ -147,27 +169,55 @@ final class MappedStores implements AutoCloseable {
   }
 
   private boolean isNeeded(InodePages pages) {
-    return pages.mayBeDirty() && pages.isBorrowedAt(environment.nanos());
+    return pages.mayBeDirty() && (isBorrowed(pages) || pages.isSharedAt(environment.nanos()));
+  }
+
+  private boolean isBorrowed(InodePages pages) {
+    return pages.isBorrowedAt(environment.nanos());
+  }
+
+  /** If the result is true, {@link UnlockedWriteBacks#end} has to follow. */
+  private boolean tryBegin(InodePages pages) {
+    return isBorrowed(pages) || unlocked.tryBegin(pages);
+  }
+
+  private void unfollow(InodePages pages) {
+    followed.remove(pages);
+    follow(pages); // it may just have become needed again
   }
 
   private void writeBack(InodePages pages) {
     if (!isNeeded(pages)) {
-      followed.remove(pages);
-      follow(pages); // it may just have become needed again
+      unfollow(pages);
+      return;
+    }
+    if (!tryBegin(pages)) {
+      leaveToSweep(pages);
       return;
     }
     long start = environment.nanos();
     try {
       pages.writeBack();
     } finally {
+      unlocked.end(pages);
       if (pages.takeWrittenBack()) {
-        Duration pause = PagePauses.after(environment.nanos() - start, followed.size());
-        workers.schedule(pause, () -> writeBack(pages));
+        workers.schedule(pauseAfter(environment.nanos() - start, pages), () -> writeBack(pages));
       } else {
-        idle.add(pages);
-        sweepLater();
+        leaveToSweep(pages);
       }
     }
+  }
+
+  /** A borrower's pages cross the network, and its program may be changing them again. */
+  private Duration pauseAfter(long workNanos, InodePages pages) {
+    return isBorrowed(pages)
+        ? PagePauses.after(workNanos, followed.size())
+        : PagePauses.afterTransfer(workNanos, followed.size());
+  }
+
+  private void leaveToSweep(InodePages pages) {
+    idle.add(pages);
+    sweepLater();
   }
 
   private void sweepLater() {
@@ -179,9 +229,19 @@ final class MappedStores implements AutoCloseable {
   private void sweep() {
     try {
       List<InodePages> files = Stream.generate(idle::poll).takeWhile(Objects::nonNull).toList();
-      Set<InodeId> begun = kernel.startWriteBacks(files.stream().map(InodePages::inode).toList());
+      List<InodePages> due = new ArrayList<>(files.size());
       for (InodePages pages : files) {
-        if (begun.contains(pages.inode()) && isNeeded(pages) && !pages.takeWrittenBack()) {
+        if (!isNeeded(pages)) {
+          unfollow(pages);
+        } else if (tryBegin(pages)) {
+          due.add(pages);
+        } else {
+          idle.add(pages);
+        }
+      }
+      Set<InodeId> begun = startWriteBacks(due);
+      for (InodePages pages : due) {
+        if (begun.contains(pages.inode()) && !pages.takeWrittenBack()) {
           idle.add(pages);
         } else {
           workers.executeUnlessClosed(() -> writeBack(pages));
@@ -190,6 +250,16 @@ final class MappedStores implements AutoCloseable {
     } finally {
       sweeping.set(false);
       sweepLater();
+    }
+  }
+
+  private Set<InodeId> startWriteBacks(List<InodePages> files) {
+    try {
+      return files.isEmpty()
+          ? Set.of()
+          : kernel.startWriteBacks(files.stream().map(InodePages::inode).toList());
+    } finally {
+      files.forEach(unlocked::end);
     }
   }
 

@@ -123,7 +123,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.emptyFiles = new EmptyFiles(inodes, regions);
     this.keptPages = new PageCoherence(environment, metadata, regions, inodes, self, coherence);
     this.borrowed = new BorrowedFiles(environment, metadata, regions, inodes, self);
-    this.stores = new MappedStores(environment, inodes, evictor);
+    this.stores = new MappedStores(environment, inodes, evictor, locks);
+    keptPages.poller().onPolled(stores::onPolled);
     evictor.onPagesGiven(this::onPagesGiven);
     this.exporters = new ExportedFiles(environment, metadata, regions, inodes);
     this.copyUps = new CopyUps(environment, metadata, this, this::newCopy);
@@ -531,7 +532,12 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   }
 
   private FileLocks newLocks(InodeId inode) {
-    return new FileLocks(environment, inode, metadata, regions, locks, keptPages::atLock, lease);
+    return new FileLocks(environment, inode, metadata, regions, locks, this::atLock, lease);
+  }
+
+  private void atLock(InodeId inode, boolean dropsAll) {
+    stores.awaitTimedWriteBack(inode);
+    keptPages.atLock(inode, dropsAll);
   }
 
   /**

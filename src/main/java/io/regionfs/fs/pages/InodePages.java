@@ -122,6 +122,7 @@ public final class InodePages {
   private volatile boolean deferred;
   private volatile boolean visited;
   private volatile @Nullable Long borrowedUntil;
+  private volatile @Nullable Long sharedUntil;
 
   public InodePages(InodeId inode, TwinEvictor evictor) {
     this.inode = inode;
@@ -774,8 +775,20 @@ public final class InodePages {
   }
 
   public boolean isBorrowedAt(long nanos) {
-    Long until = borrowedUntil;
-    return until != null && until - nanos > 0;
+    return isBefore(nanos, borrowedUntil);
+  }
+
+  /** Another host may have the file open for writing until this time, in nanoseconds. */
+  public void shareUntil(long nanos) {
+    sharedUntil = nanos;
+  }
+
+  public boolean isSharedAt(long nanos) {
+    return isBefore(nanos, sharedUntil);
+  }
+
+  private static boolean isBefore(long nanos, @Nullable Long end) {
+    return end != null && end - nanos > 0;
   }
 
   /**
