@@ -5,10 +5,13 @@ import mmap
 import os
 import statistics
 import sys
+import tempfile
 import time
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 from typing import Any
+
+import hogwild
 
 numpy = importlib.import_module("numpy")  # the checker of types need not have it
 
@@ -75,7 +78,14 @@ def words(name: str, size: int) -> dict[str, list[float]]:
     return figures
 
 
+def training() -> dict[str, list[float]]:
+    """The errors of Hogwild on three hosts, and in the memory of one."""
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as local:
+        places = {"hogwild": (FILES, True), "hogwild_shm": ([Path(local) / "array"] * len(FILES), False)}
+        return {name: [hogwild.final_error(*place) for _ in range(ROUNDS + 1)] for name, place in places.items()}
+
+
 if __name__ == "__main__":
     # Round 0 warms up.
     tokens, dense = zip(*((fill(False), fill(True)) for _ in range(ROUNDS + 1)))
-    print(json.dumps({"tokens": tokens, "dense": dense, **words("small", MIB), **words("large", SIZE)}))
+    print(json.dumps({"tokens": tokens, "dense": dense, **words("small", MIB), **words("large", SIZE), **training()}))

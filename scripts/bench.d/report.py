@@ -322,6 +322,8 @@ def arrays() -> None:
     medians = {key: median_of(values.__getitem__) for key, values in loaded("arrays").items()}
     tokens, dense = medians.pop("tokens"), medians.pop("dense")
     figures["arrays_fill"] = {"ratio": tokens / dense, "at_least": 0.5, "MB_per_s": tokens, "dense_MB_per_s": dense}
+    error, in_shm = medians.pop("hogwild"), medians.pop("hogwild_shm")
+    figures["arrays_hogwild"] = {"ratio": error / in_shm, "error": error, "shm_error": in_shm}
     figures.update({f"arrays_{key}": {"ms": median} for key, median in medians.items()})
 
 

@@ -50,6 +50,7 @@ WORKLOADS = {
 
 ARRAYS = {
     "arrays_fill": "3 hosts fill a `numpy.memmap` with int32, throughput vs. bytes without zeros",
+    "arrays_hogwild": "3 hosts train by Hogwild with `user.regionfs.word`, final error vs. `/dev/shm`",
     **{f"arrays_word_{name}_{place}": f"a remote mapping of {size} shows a word that {writer} has written"
        for place, writer in (("home", "the home"), ("third", "a third host"))
        for name, size in (("small", "1 MiB"), ("large", "1 GiB"))}}

@@ -491,6 +491,8 @@ def store_array(path: str) -> int:
         os.remove(new, dir_fd=parent)
     fd = os.open(new, os.O_CREAT | os.O_EXCL | os.O_RDWR, 0o644, dir_fd=parent)
     os.ftruncate(fd, size)
+    if random.random() < 0.5:
+        os.setxattr(fd, "user.regionfs.word", b"8")
     with mmap.mmap(fd, size) as array:
         for at in range(0, size, PAGE):
             array[at : at + PAGE] = b"s" * PAGE

@@ -3,6 +3,7 @@ import ctypes
 import errno
 import fcntl
 import mmap
+import multiprocessing
 import os
 import random
 import re
@@ -83,6 +84,35 @@ def mixed_changes():
             fcntl.flock(fd, fcntl.LOCK_UN)
     over.set()
     reader.join()
+
+
+def whole_words() -> None:
+    """Two hosts store into the same elements without a lock. No mapping and no read shows a value that nobody stored."""
+    def race(path: str, kind: str, values: list[int], seed: int) -> None:
+        pick, fd = random.Random(seed), os.open(path, os.O_RDWR)
+        with mmap.mmap(fd, SIZE) as mapping, memoryview(mapping).cast(kind) as elements:
+            for turn in range(20):
+                for at in range(pick.randrange(9), len(elements), pick.choice([3, 7, 701])):
+                    elements[at] = pick.choice(values)
+                if pick.random() < 0.5:
+                    mapping.flush()
+                seen = set(elements if turn % 2 else memoryview(whole(path)).cast(kind))
+                assert seen <= set(values), (path, kind, seed, seen - set(values))
+    for kind, size in ('H', 2), ('I', 4), ('Q', 8):
+        # Any mix of the last two is none of them.
+        values = [0, 1, 1 << 8 * size - 8, int('5a' * size, 16), int('a5' * size, 16)]
+        with open(here, 'wb') as file:
+            file.truncate(SIZE)
+        os.setxattr(here, 'user.regionfs.word', b'%d' % size)
+        racers = [multiprocessing.get_context('fork').Process(target=race, args=(path, kind, values, size + host))
+                  for host, path in enumerate([here, there])]
+        for racer in racers:
+            racer.start()
+        for racer in racers:
+            racer.join()
+        assert [racer.exitcode for racer in racers] == [0, 0]
+        assert set(memoryview(whole(there)).cast(kind)) == set(values)
+        os.unlink(here)
 
 
 def other_descriptors():

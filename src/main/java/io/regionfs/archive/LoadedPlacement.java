@@ -1,7 +1,7 @@
 package io.regionfs.archive;
 
+import static io.regionfs.archive.PlacementAttributes.INHERITED_BY_FILES;
 import static io.regionfs.archive.PlacementAttributes.NO_STRIPES;
-import static io.regionfs.archive.PlacementAttributes.REPLICAS;
 import static io.regionfs.archive.PlacementAttributes.STRIPE;
 
 import io.regionfs.posix.FilesAt;
@@ -61,9 +61,11 @@ final class LoadedPlacement {
    */
   Map<String, String> ofFile(ArchivedFile file, List<String> names, String home) {
     Map<String, String> parent = ofParent(names);
-    Map<String, String> placement = archived(file, List.of(REPLICAS));
-    if (parent.containsKey(REPLICAS)) {
-      placement.putIfAbsent(REPLICAS, defaults.getOrDefault(REPLICAS, ""));
+    Map<String, String> placement = archived(file, INHERITED_BY_FILES);
+    for (String attribute : INHERITED_BY_FILES) {
+      if (parent.containsKey(attribute)) {
+        placement.putIfAbsent(attribute, defaults.getOrDefault(attribute, ""));
+      }
     }
     String stripes = file.stripes();
     if (stripes != null) {

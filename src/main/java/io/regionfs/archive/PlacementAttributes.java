@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Attributes that say on which hosts the bytes of files are. RegionFS does not list them. What is
+ * Attributes that say on which hosts the bytes of files are, and how they travel. RegionFS does not list them. What is
  * made in a directory follows the directory's.
  *
  * <p>The stripes of a file cannot be set, so an archive does not have them as an extended
@@ -24,6 +24,7 @@ final class PlacementAttributes {
   static final String HOME = "user.regionfs.home";
   static final String REPLICAS = "user.regionfs.replicas";
   static final String STRIPE = "user.regionfs.stripe";
+  static final String WORD = "user.regionfs.word";
 
   /**
    * It is set after a directory is filled, so that only files that were sealed are sealed again.
@@ -36,7 +37,10 @@ final class PlacementAttributes {
   private static final String STRIPE_COMMENT = "regionfs.stripe=";
   private static final Pattern KIBIBYTES = Pattern.compile("(\\d+x)(\\d{1,9})K");
 
-  private static final List<String> OF_DIRECTORIES = List.of(HOME, REPLICAS, STRIPE);
+  private static final List<String> OF_DIRECTORIES = List.of(HOME, REPLICAS, STRIPE, WORD);
+
+  /** A file inherits these from its directory, and can have other values. */
+  static final List<String> INHERITED_BY_FILES = List.of(REPLICAS, WORD);
 
   private PlacementAttributes() {}
 
@@ -45,7 +49,7 @@ final class PlacementAttributes {
     if (stat.isDirectory()) {
       return Stream.concat(OF_DIRECTORIES.stream(), Stream.of(SEALED)).toList();
     }
-    return stat.isFile() ? List.of(REPLICAS, SEALED) : List.of();
+    return stat.isFile() ? List.of(REPLICAS, WORD, SEALED) : List.of();
   }
 
   static List<String> ofDirectories() {

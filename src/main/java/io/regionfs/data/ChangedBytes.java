@@ -30,7 +30,10 @@ public final class ChangedBytes {
   /** Bit 0 stands for the byte at {@link #first}. Null: there is no gap. */
   private final @Nullable BitSet mask;
 
-  private ChangedBytes(int first, int last, @Nullable BitSet mask) {
+  private final boolean wholeWords;
+
+  private ChangedBytes(int first, int last, @Nullable BitSet mask, boolean wholeWords) {
+    this.wholeWords = wholeWords;
     this.first = first;
     this.last = last;
     this.mask = mask;
@@ -38,11 +41,24 @@ public final class ChangedBytes {
 
   /** All bytes from the beginning. */
   public static ChangedBytes whole(int length) {
-    return new ChangedBytes(0, length, null);
+    return new ChangedBytes(0, length, null, false);
   }
 
   public static ChangedBytes of(BitSet positions) {
-    return new ChangedBytes(0, positions.length(), positions).within(0, positions.length());
+    return new ChangedBytes(0, positions.length(), positions, false).within(0, positions.length());
+  }
+
+  /** The same bytes, which {@link #areWholeWords}. */
+  public ChangedBytes asWholeWords() {
+    return new ChangedBytes(first, last, mask, true);
+  }
+
+  /**
+   * Whether the runs consist of aligned words that nobody may see in part. Only {@link #copy}
+   * guarantees that: a device on TCP stores bytes as they arrive.
+   */
+  public boolean areWholeWords() {
+    return wholeWords;
   }
 
   /** What there is of a range. The positions stay the same. */
@@ -55,12 +71,12 @@ public final class ChangedBytes {
     return new ChangedBytes(
         start,
         end,
-        mask == null || runEnd(start) >= end ? null : mask.get(start - first, end - first));
+        mask == null || runEnd(start) >= end ? null : mask.get(start - first, end - first), wholeWords);
   }
 
   /** The same bytes, with positions that count from {@code origin}. */
   public ChangedBytes from(int origin) {
-    return new ChangedBytes(first - origin, last - origin, mask);
+    return new ChangedBytes(first - origin, last - origin, mask, wholeWords);
   }
 
   /**
@@ -143,34 +159,45 @@ public final class ChangedBytes {
 
   /**
    * Copies the changed bytes of a range between {@link #first} and {@link #last}. It stores no
-   * other byte, not even with its old value, because other hosts may be writing those.
+   * other byte, not even with its old value, because other hosts may be writing those. An aligned word of 2, 4 or 8 changed bytes is stored at once.
    *
    * @param source the address of the byte at the position; {@code target} likewise
    */
   public void copy(int position, int length, long source, long target) {
     if (mask == null) {
-      Memory.copy(source, target, length);
+      Memory.copyWords(source, target, length);
       return;
     }
-    long[] words = mask.get(position - first, position - first + length).toLongArray();
-    for (int word = 0; word < words.length; word++) {
-      long at = (long) word * Long.SIZE;
-      copyMasked(words[word], source + at, target + at);
+    int from = position - first;
+    int skew = (int) (target % Long.BYTES); // the bits are shifted to count from an aligned address
+    long[] bits = mask.get(from, from + length).toLongArray();
+    long carried = 0;
+    for (int i = 0; i <= bits.length; i++) {
+      long next = i < bits.length ? bits[i] : 0;
+      long at = (long) i * Long.SIZE - skew;
+      copyMasked(next << skew | carried, source + at, target + at);
+      carried = skew == 0 ? 0 : next >>> (Long.SIZE - skew);
     }
   }
 
   /**
-   * Copies within 64 bytes: first whole words, then pairs, then single bytes. Choosing a size for
+   * Copies within 64 bytes: first the words of 8 bytes, then those of 4 and 2, then single bytes. Choosing a size for
    * each place instead would be a branch that no processor predicts.
    */
   private static void copyMasked(long bits, long source, long target) {
     long pairs = bits & (bits >>> 1) & 0x5555555555555555L;
-    long words = pairs & (pairs >>> 2) & (pairs >>> 4) & (pairs >>> 6) & 0x0101010101010101L;
+    long quads = pairs & (pairs >>> 2) & 0x1111111111111111L;
+    long words = quads & (quads >>> 4) & 0x0101010101010101L;
     long singles = bits & ~(pairs * 0b11);
-    pairs &= ~(words * 0xff);
+    pairs &= ~(quads * 0xf);
+    quads &= ~(words * 0xff);
     for (; words != 0; words &= words - 1) {
       int at = lowestBit(words);
       Memory.putLong(target + at, Memory.getLong(source + at));
+    }
+    for (; quads != 0; quads &= quads - 1) {
+      int at = lowestBit(quads);
+      Memory.putInt(target + at, Memory.getInt(source + at));
     }
     for (; pairs != 0; pairs &= pairs - 1) {
       int at = lowestBit(pairs);

@@ -14,6 +14,29 @@ public interface ReadSink {
    */
   void accept(long address, int length);
 
+  /** Whether a concurrent write-back must not tear an aligned word. That costs the home a copy. */
+  default boolean needsWholeWords() {
+    return false;
+  }
+
+  /** Returns a sink that takes the bytes in place of this one, and has the same needs. */
+  default ReadSink replacedBy(ReadSink other) {
+    return needsWholeWords() ? new OfWholeWords(other) : other;
+  }
+
+  /** A sink that {@link #needsWholeWords}. */
+  record OfWholeWords(ReadSink sink) implements ReadSink {
+    @Override
+    public void accept(long address, int length) {
+      sink.accept(address, length);
+    }
+
+    @Override
+    public boolean needsWholeWords() {
+      return true;
+    }
+  }
+
   /** Reads to the start of the buffer, and returns the number of bytes. */
   static int readInto(Region source, long offset, int length, TransferBuffer buffer) {
     Collector copy = new Collector(buffer);
@@ -33,7 +56,7 @@ public interface ReadSink {
     @Override
     public void accept(long address, int length) {
       if (address != buffer.address()) {
-        Memory.copy(address, buffer.address(), length);
+        Memory.copyWords(address, buffer.address(), length);
       }
       count = length;
     }

@@ -182,14 +182,22 @@ final class DataCalls {
    * @param hasEnded as {@link RpcResponder#connectionEnd}
    */
   Reply answer(HomeCall call, NodeId caller, Access access, BooleanSupplier hasEnded) {
+    return underLayout(call, () -> answerUnfenced(call, caller, access, hasEnded));
+  }
+
+  Reply readWords(HomeCall call, RpcResponder responder) {
+    return underLayout(call, () -> WordReplies.answer(find(call), call.getReadWords(), responder));
+  }
+
+  private Reply underLayout(HomeCall call, Supplier<Reply> answer) {
     LentRegion region =
         dependsOnLayout(call) ? memory.findOrNull(new InodeId(call.getInode())) : null;
     if (region == null) {
-      return answerUnfenced(call, caller, access, hasEnded);
+      return answer.get();
     }
     LayoutFence.Operations entered = region.layoutFence().enter(call.getLayoutVersion());
     try {
-      return answerUnfenced(call, caller, access, hasEnded);
+      return answer.get();
     } finally {
       entered.leave();
     }
@@ -639,7 +647,7 @@ final class DataCalls {
     if (changed.isEmpty() || changed.length() > length) {
       throw new FsException(Errno.EINVAL, "no changed bytes, or some that are not in the data");
     }
-    return ChangedBytes.of(changed);
+    return ask.getWholeWords() ? ChangedBytes.of(changed).asWholeWords() : ChangedBytes.of(changed);
   }
 
   private static long extend(

@@ -330,6 +330,9 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
             ? calls.readFiles(call.getReadFiles(), responder)
             : HomeReplies.files(FileBytesList.newBuilder().addAllHolders(holders));
       }
+      if (call.hasReadWords()) {
+        return calls.readWords(call, responder);
+      }
       if (AdminCalls.answers(call)) {
         return adminCalls.answer(call);
       }
@@ -369,6 +372,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private static boolean isReading(HomeCall call) {
     return switch (call.getCallCase()) {
       case ATTACH, STAT, SEEK, DIGESTS, DESCRIBE, FIND_MISSING, EQUAL_BACKUPS, RETURN_LOAN -> true;
+      case READ_WORDS -> true;
       case READ_FILES -> call.getReadFiles().getJoin().getNumber() == 0;
       case CACHE -> CacheCalls.isReading(call.getCache());
       case EXPOSE -> !call.getExpose().getWrite();

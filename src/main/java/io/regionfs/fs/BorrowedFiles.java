@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * see one-sided reads, and needs to know when to write back its mappings ({@link MappedStores}).
  *
  * <p>A lease shows that no other host writes the file, so files under a lease cost nothing. For the
- * others, this class keeps asking for the lease. Thread-safe, without locks.
+ * others, this class keeps asking for the lease, and passes on the word size that comes with the answers. Thread-safe, without locks.
  */
 final class BorrowedFiles implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(BorrowedFiles.class);
@@ -126,7 +126,14 @@ final class BorrowedFiles implements AutoCloseable {
   /** Returns the home if the file is still open here and written elsewhere. */
   private @Nullable NodeId check(InodeId id) {
     due.remove(id); // first, so that a recall during the check causes another one
-    if (!inodes.isOpen(id) || metadata.leasedNanos(id) > 0) {
+    if (!inodes.isOpen(id)) {
+      return null;
+    }
+    if (metadata.leasedNanos(id) > 0) {
+      Attributes leased = metadata.leasedAttributes(id);
+      if (leased != null) {
+        inodes.learnWordSize(leased);
+      }
       return null;
     }
     checkAfter(RENEWAL, id);
@@ -143,6 +150,7 @@ final class BorrowedFiles implements AutoCloseable {
 
   private @Nullable NodeId homeIfWrittenElsewhere(InodeId id) {
     Attributes file = metadata.attributes(id);
+    inodes.learnWordSize(file);
     return file.atHome() && metadata.leasedNanos(id) == 0 ? file.home() : null;
   }
 

@@ -103,7 +103,7 @@ final class RegionFile implements OpenFile {
       return;
     }
     try {
-      region.read(offset, length, staging, sink);
+      region.read(offset, length, staging, forWords(sink));
     } catch (FsException e) {
       throw explained(e);
     }
@@ -131,10 +131,15 @@ final class RegionFile implements OpenFile {
       return;
     }
     try {
-      hold.inode().pages().read(region, new Range(offset, offset + length), staging, ahead, sink);
+      Range pages = new Range(offset, offset + length);
+hold.inode().pages().read(region, pages, staging, ahead, forWords(sink));
     } catch (FsException e) {
       throw explained(e);
     }
+  }
+
+  private ReadSink forWords(ReadSink sink) {
+    return hold.inode().wordBytes() > 1 ? new ReadSink.OfWholeWords(sink) : sink;
   }
 
   /** Whether to try {@link SmallFiles}. An attached region is read without a call. */
@@ -246,8 +251,9 @@ final class RegionFile implements OpenFile {
       if (length > 0) {
         Region region = hold.inode().region();
         hold.inode().room().beforeWriteBack(region);
+        int word = hold.inode().wordBytes();
         locks.writePages(
-            () -> hold.inode().pages().write(region, offset, source, position, length));
+            () -> hold.inode().pages().write(region, offset, source, position, length, word));
       }
     } catch (FsException e) {
       FsException why = explained(e);

@@ -1,5 +1,6 @@
 package io.regionfs.fs;
 
+import io.regionfs.fs.xattrs.WordAttribute;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
@@ -142,6 +143,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
             new ExportAttributes(metadata, self, exporters),
             seals,
             new HomeAttribute(metadata, regions, self, homes),
+            new WordAttribute(metadata, inodes::learnWordSize),
             regions,
             emptyFiles,
             this::refresh,

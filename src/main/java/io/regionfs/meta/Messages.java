@@ -138,7 +138,8 @@ public final class Messages {
             layout(message),
             message.getSealed() ? Seal.SEALED : message.getSealPending() ? Seal.PENDING : Seal.NONE,
             message.getAtHome(),
-            message.getDataVersion()));
+            message.getDataVersion(),
+ Math.max(1, message.getWordBytes())));
   }
 
   /** The layout of a file. One of version 0 travels in the fields that all releases know. */

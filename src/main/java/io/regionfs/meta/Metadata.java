@@ -65,6 +65,12 @@ public interface Metadata extends AutoCloseable {
   String REPLICAS = "regionfs.replicas";
 
   /**
+   * The extended attribute that says how many bytes the elements in a file's mappings have, as one
+   * digit. What is made in a directory inherits it.
+   */
+  String WORD = "regionfs.word";
+
+  /**
    * The extended attribute of a directory that says whether files below it are removed to make
    * room: {@link #EVICT_LRU} or {@link #OFF}. The nearest one counts.
    */

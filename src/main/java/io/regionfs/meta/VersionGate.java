@@ -25,6 +25,9 @@ public final class VersionGate {
   /** The name of the row for changes of the origin's files in a writable cache. */
   public static final String COPY_UP = "Operation.copy_up";
 
+  /** The name of the row for {@link Metadata#WORD}. */
+  public static final String WORD_SIZE = "word_size";
+
   /** What this release has added. The next release deletes these rows. */
   static final List<Row> TABLE =
       List.of(
@@ -37,6 +40,7 @@ public final class VersionGate {
           new Row(10, "Query.hidden_names", Until.REFUSED, "a list of a cache's removed names"),
           new Row(10, "Query.newer_files", Until.REFUSED, "a count of an origin's newer files"),
           new Row(10, "Open.mapper", Until.UNUSED, "the mark for a lost host's mappings"),
+          new Row(10, WORD_SIZE, Until.REFUSED, "the attribute user.regionfs.word"),
           new Row(10, "Query.paths_of", Until.REFUSED, "the present path of a file"),
           new Row(10, WRITE_BACK, Until.REFUSED, "a write-back on all hosts"));
 

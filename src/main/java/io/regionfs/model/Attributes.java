@@ -30,8 +30,14 @@ public record Attributes(
    * @param atHome whether the home is the authority on the stat. The one here is then that which
    *     was committed last.
    * @param dataVersion changes with the bytes of a file that is not at home; 0: not known
+   * @param wordBytes the size of the elements that programs store into a file's mappings; 1 unless
+   *     a user has declared it
    */
-  public record Storage(Layout layout, Seal seal, boolean atHome, long dataVersion) {
+  public record Storage(Layout layout, Seal seal, boolean atHome, long dataVersion, int wordBytes) {
+    public Storage(Layout layout, Seal seal, boolean atHome, long dataVersion) {
+      this(layout, seal, atHome, dataVersion, 1);
+    }
+
     public Storage(Layout layout, Seal seal, boolean atHome) {
       this(layout, seal, atHome, 0);
     }

@@ -119,6 +119,19 @@ public final class Memory {
     UNSAFE.copyMemory(from, to, bytes);
   }
 
+  /**
+   * As {@link #copy}, and tears no word of 2, 4 or 8 bytes if both addresses are multiples of its size. The JVM copies in the largest unit that divides the addresses and the length, so the
+   * odd bytes at the end go apart.
+   */
+  public static void copyWords(long from, long to, long bytes) {
+    long done = 0;
+    for (int unit = Long.BYTES; done < bytes; unit /= 2) {
+      long part = (bytes - done) & -unit;
+      UNSAFE.copyMemory(from + done, to + done, part);
+      done += part;
+    }
+  }
+
   public static void fill(long address, long bytes, byte value) {
     UNSAFE.setMemory(address, bytes, value);
   }

@@ -236,6 +236,17 @@ public final class LocalRegion implements Region {
     }
   }
 
+  /** Reads into any memory, and tears no aligned word. Returns the number of bytes. */
+  public int copyWords(long offset, int length, long target) {
+    return ReadSink.readInto(this, offset, length, new Borrowed(target, length));
+  }
+
+  /** Memory that its owner frees. */
+  private record Borrowed(long address, int capacity) implements TransferBuffer {
+    @Override
+    public void close() {}
+  }
+
   /** A buffer that no other host reaches. */
   private record Scratch(long address, int capacity) implements TransferBuffer {
     @Override

@@ -24,6 +24,7 @@ class SaveIT {
       mkdir "$1"; cd "$1"; mkdir safe wide
       echo x > single; echo x > unstriped
       setfattr -n user.regionfs.replicas -v 2 safe; setfattr -n user.regionfs.stripe -v 2x16M wide
+      setfattr -n user.regionfs.word -v 4 safe; setfattr -n user.regionfs.word -v 8 unstriped
       for name in safe/usual safe/copied wide/usual wide/striped; do echo x > $name; done
       mkdir safe/scratch; setfattr -x user.regionfs.replicas safe/scratch; echo x > safe/scratch/f
       mv single wide/striped safe; mv unstriped safe/copied wide
@@ -33,6 +34,7 @@ class SaveIT {
     String list =
         "cd \"$1\"; for name in $(find . | sort); do echo $name"
             + " $(getfattr --only-values -n user.regionfs.replicas $name)"
+            + " $(getfattr --only-values -n user.regionfs.word $name)"
             + " $(getfattr --only-values -n user.regionfs.stripe $name); done";
     return cluster.shell.run("sh", "-c", list, "sh", mount.resolve("placed")).succeeded().out();
   }

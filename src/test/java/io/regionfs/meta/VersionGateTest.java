@@ -103,6 +103,8 @@ class VersionGateTest {
         .hasMessageContaining("needs");
     assertThat(VersionGate.pass(query.build(), NEW)).isEqualTo(query.build());
     VersionGate.require(VersionGate.WRITE_BACK, NEW);
+    assertThatThrownBy(() -> VersionGate.require(VersionGate.WORD_SIZE, OLD))
+        .hasMessageContaining("user.regionfs.word");
   }
 
   @Test

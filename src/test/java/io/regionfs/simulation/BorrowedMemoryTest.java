@@ -277,6 +277,68 @@ class BorrowedMemoryTest extends WorstMoments {
     assertThat(read(borrower, 0)).isEqualTo(43);
   }
 
+  @ParameterizedTest
+  @CsvSource({"replicas,1", "replicas,2", "stripe,2x64K"})
+  void aBorrowersStoresReachTheOwner(String attribute, String value) {
+    makeFile("rw", attribute, value);
+    lend();
+    MappedPages borrowed = new MappedPages(cluster, other.node(), open(other.node(), file));
+    for (long word = 1; word <= 3; word++) {
+      borrowed.store(SECOND_STRIPE, word);
+      cluster.pass(SOON);
+      assertThat(memory.load(SECOND_STRIPE)).isEqualTo(word);
+      cluster.pass(LONG);
+    }
+
+    owner.close();
+    cluster.pass(LONG.multipliedBy(2));
+    borrowed.orders = 0;
+    cluster.pass(LONG);
+    assertThat(borrowed.orders).as("the cost ends with the other writer").isZero();
+  }
+
+  @Test
+  void aBorrowerWritesNothingBackUnderALock() {
+    makeFile("rw");
+    lend();
+    OpenFile borrower = open(other.node(), file);
+    MappedPages borrowed = new MappedPages(cluster, other.node(), borrower);
+    borrowed.store(PAGE, 1);
+    cluster.pass(SOON);
+    boolean[] begun = {false};
+    borrowed.beforeWriteBack =
+        () -> {
+          begun[0] = true;
+          borrowed.beforeWriteBack = () -> {};
+          cluster.pass(LONG);
+        };
+    cluster.eventually(() -> assertThat(begun[0]).isTrue());
+
+    borrower.lock(new LockRequest(1, false, LockRequest.Kind.EXCLUSIVE, 0, 7, 1), false);
+    borrowed.store(PAGE, 2);
+    cluster.pass(LONG.multipliedBy(2));
+    assertThat(memory.load(PAGE)).isOne();
+
+    borrower.lock(new LockRequest(1, false, LockRequest.Kind.UNLOCK, 0, 7, 1), false);
+    borrowed.store(PAGE, 3);
+    cluster.eventually(() -> assertThat(memory.load(PAGE)).isEqualTo(3));
+  }
+
+  @Test
+  void aBorrowersWriteBacksTakeATenthOfItsTime() {
+    makeFile("rw");
+    lend();
+    MappedPages borrowed = new MappedPages(cluster, other.node(), open(other.node(), file));
+    borrowed.beforeWriteBack = () -> cluster.pass(Duration.ofSeconds(1));
+    for (int tenths = 1; tenths <= 250; tenths++) {
+      borrowed.store(PAGE, tenths);
+      cluster.pass(Duration.ofMillis(100));
+    }
+    assertThat(memory.load(PAGE)).as("written after 1, 11 and 21 s").isBetween(200L, 220L);
+    borrowed.beforeWriteBack = () -> {};
+    cluster.pass(LONG);
+  }
+
   private void storeUnderLock(long word) {
     owner.lock(new LockRequest(1, false, LockRequest.Kind.EXCLUSIVE, 0, 7, 1), false);
     memory.store(0, word);

@@ -88,6 +88,10 @@ final class MappedArrays {
     InodeId inode = files.makeFile(directory, name, 0666, Program.CALLER).inode();
     long size = StoredArray.BYTES;
     files.setAttributes(inode, new AttributeChange(null, null, null, size, null, null));
+    if (lastNumber % 2 == 0 && node.metadata().clusterVersion() == ClusterVersion.LATEST) {
+      byte[] eight = {'8'};
+      files.setXattr(inode, attribute(Metadata.WORD), eight, 0, Program.CALLER);
+    }
     files.sync();
     arrays.add(new StoredArray(name, inode, scheduler, faults.outages));
   }

@@ -99,7 +99,7 @@ public final class MultipartRegion implements Region {
       List<Piece> pieces = parts.pieces(offset, end);
 
       parts.forEach(
-          pieces, (part, piece) -> read(part, piece, buffer.from((int) (piece.offset() - offset))));
+          pieces, (part, piece) -> read(part, piece, buffer.from((int) (piece.offset() - offset)), sink));
       if (confirmSize(size, pieces)) {
         sink.accept(buffer.address(), (int) (end - offset));
         return;
@@ -107,18 +107,22 @@ public final class MultipartRegion implements Region {
     }
   }
 
-  /** What the part lacks is a hole, because the piece lies below a size that was read before. */
-  private static void read(Region part, Piece piece, MappedBuffer target) {
+  /**
+   * What the part lacks is a hole, because the piece lies below a size that was read before.
+   *
+   * @param whole takes all pieces later
+   */
+  private static void read(Region part, Piece piece, MappedBuffer target, ReadSink whole) {
     part.read(
         piece.offset(),
         piece.length(),
         target,
-        (address, count) -> {
+        whole.replacedBy((address, count) -> {
           if (address != target.address()) {
-            Memory.copy(address, target.address(), count);
+            Memory.copyWords(address, target.address(), count);
           }
           Memory.fill(target.address() + count, piece.length() - count, (byte) 0);
-        });
+        }));
   }
 
   @Override
@@ -189,7 +193,7 @@ public final class MultipartRegion implements Region {
   /**
    * Writes the runs within each piece together, because a page of small numbers has hundreds. Never
    * extends the first part, even if the file has shrunk. Another part may end before the file does,
-   * so its last run goes first and extends it.
+   * so its last run goes first and extends it. That plain write could tear whole words.
    *
    * @param pieces each has a byte of a run
    */
@@ -200,7 +204,9 @@ public final class MultipartRegion implements Region {
         (part, piece) -> {
           int from = (int) (piece.offset() - offset);
           ChangedBytes left = changed.within(from, from + piece.length());
-          if (piece.part() != FIRST) {
+          if (piece.part() != FIRST && changed.areWholeWords()) {
+            part.extend(piece.end());
+          } else if (piece.part() != FIRST) {
             int start = left.lastRunStart();
             part.write(offset + start, source, position + start, left.last() - start);
             left = left.within(from, start);

@@ -81,6 +81,7 @@ final class ForwardedWriter {
     return Store.newBuilder()
         .addRuns(0)
         .addRuns(changed.last())
+        .setWholeWords(changed.areWholeWords())
         .setMask(ByteString.copyFrom(changed.maskBytes()));
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.data.remote;
 
+import io.regionfs.rpc.Payload;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.AttemptGuard;
 import io.regionfs.data.BufferTurn;
@@ -258,12 +259,17 @@ final class Transfer implements AutoCloseable {
    * @param bytes number of bytes that the home has to process; the deadline depends on it
    */
   HomeReply call(HomeCall.Builder call, long bytes) throws RpcException, InterruptedException {
+    return call(call, bytes, null);
+  }
+
+  /** The same, with memory for a payload. */
+  HomeReply call(HomeCall.Builder call, long bytes, @Nullable Payload payload) throws RpcException, InterruptedException {
     return source
         .caller()
         .once(
             region.link(),
             source.target().complete(call).build(),
-            source.options().attemptFor(bytes));
+            source.options().attemptFor(bytes), payload);
   }
 
   @Override

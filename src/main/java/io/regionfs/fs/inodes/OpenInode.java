@@ -69,6 +69,9 @@ public final class OpenInode {
 
   private volatile boolean joinedWriters;
 
+  /** As last seen. Page faults and write-backs must not wait for the metadata service. */
+  private volatile int wordBytes = 1;
+
   /** When a program last began to open it, by {@link Environment#nanos}. */
   private volatile long openedAt;
 
@@ -135,7 +138,11 @@ public final class OpenInode {
       if (opens == 0 && !inherited && told != null && told.links() == 0) {
         throw new FsException(Errno.ENOENT, "inode " + id + " has no name any more");
       }
-      accessTime.seen(told != null ? told : metadata.leasedAttributes(id));
+      Attributes known = told != null ? told : metadata.leasedAttributes(id);
+      accessTime.seen(known);
+      if (known != null) {
+        learnWordSize(known);
+      }
       count(write);
       return true;
     } finally {
@@ -161,6 +168,7 @@ public final class OpenInode {
         atService.beginCreated(made, write);
         created = true;
       }
+      learnWordSize(made);
       count(write);
       return true;
     } finally {
@@ -571,6 +579,16 @@ public final class OpenInode {
     } finally {
       lock.unlock();
     }
+  }
+
+  /** See {@link Attributes.Storage#wordBytes}. Needs no lock. */
+  public int wordBytes() {
+    return wordBytes;
+  }
+
+  /** Takes the word size from recent attributes of the file. Needs no lock. */
+  void learnWordSize(Attributes file) {
+    wordBytes = file.storage().wordBytes();
   }
 
   /** The pages that the kernel keeps for mappings. */

@@ -302,6 +302,14 @@ public final class OpenInodes implements AutoCloseable {
     reads.cancel(id);
   }
 
+  /** As {@link OpenInode#learnWordSize}, if this node has the file open. */
+  public void learnWordSize(Attributes file) {
+    OpenInode inode = table.get(file.inode());
+    if (inode != null) {
+      inode.learnWordSize(file);
+    }
+  }
+
   /** The inode may have changed. */
   public void forget(InodeId id) {
     OpenInode inode = table.get(id);

@@ -311,7 +311,7 @@ public final class InodePages {
     Range range = beginRequest(pages.from(), length);
     try {
       if (writable) {
-        sink.accept(staging.address(), readWithTwins(region, range, staging, ahead, now));
+        readWithTwins(region, range, staging, ahead, sink, now);
       } else if (!ahead.tryRead(region, staging, digesting(range, now, address -> true, sink))) {
         region.readPages(
             range.from(),
@@ -328,10 +328,10 @@ public final class InodePages {
    * @param isCopy whether the bytes at an address stay as they are during the call
    */
   private ReadSink digesting(Range range, long now, LongPredicate isCopy, ReadSink sink) {
-    return (address, count) -> {
+    return sink.replacedBy((address, count) -> {
       recordByDigests(range, isCopy.test(address) ? address : 0, count, now);
       sink.accept(address, count);
-    };
+    });
   }
 
   /**
@@ -361,9 +361,8 @@ public final class InodePages {
     }
   }
 
-  /** Returns the number of bytes in the buffer. */
-  private int readWithTwins(
-      Region region, Range range, TransferBuffer staging, FetchedBytes ahead, long now) {
+  private void readWithTwins(
+      Region region, Range range, TransferBuffer staging, FetchedBytes ahead, ReadSink sink, long now) {
     int length = (int) (range.to() - range.from());
     // The kernel does not have these pages now, so their old twins are useless. Without these
     // twins, the thread that makes room for twins never waits for this read.
@@ -372,14 +371,14 @@ public final class InodePages {
     // meanwhile. So both get the bytes of the staging buffer.
     ReadSink.Collector copy = new ReadSink.Collector(staging);
     if (!ahead.tryRead(region, staging, copy)) {
-      region.read(range.from(), length, staging, copy);
+      region.read(range.from(), length, staging, sink.replacedBy(copy));
     }
     int read = copy.count();
     // Not in the sink: the region may be locked there, and this waits for twin memory.
     if (!remember(now, range.from(), length, staging.address(), read)) {
       throw new FsException(Errno.ENOMEM, "no room for twins of inode " + inode);
     }
-    return read;
+    sink.accept(staging.address(), read);
   }
 
   /**
@@ -472,11 +471,13 @@ public final class InodePages {
 
   /**
    * Writes pages that come back from the kernel. If a page has no twin, all its bytes are written.
+   *
+   * @param wordBytes all bytes of an aligned word of this size are written if one has changed
    */
-  public void write(Region region, long offset, TransferBuffer source, int position, int length) {
+  public void write(Region region, long offset, TransferBuffer source, int position, int length, int wordBytes) {
     writtenBack.set(true);
     long bytes = source.address() + position;
-    ChangedBytes changed = compare(offset, bytes, length);
+    ChangedBytes changed = compare(offset, bytes, length, wordBytes);
     whileWriting(
         offset,
         length,
@@ -508,7 +509,8 @@ public final class InodePages {
     return refusedAt.get() >= keptFrom.get();
   }
 
-  private ChangedBytes compare(long offset, long bytes, int length) {
+  private ChangedBytes compare(long offset, long bytes, int length, int wordBytes) {
+    assert offset % wordBytes == 0;
     PageDiff diff = new PageDiff(length);
     forEachPage(
         offset,
@@ -520,7 +522,7 @@ public final class InodePages {
             diff.compare(twin, bytes + at, part, at, zeroedFrom);
           }
         });
-    return diff.result();
+    return wordBytes == 1 ? diff.result() : diff.wordsOf(wordBytes);
   }
 
   /** Copies written bytes to the twins, so that the next comparison finds only later changes. */

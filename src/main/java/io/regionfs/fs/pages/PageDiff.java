@@ -14,7 +14,10 @@ final class PageDiff {
   /** A bit for each byte. */
   private final long[] mask;
 
+  private final int length;
+
   PageDiff(int length) {
+    this.length = length;
     mask = new long[(length + Long.SIZE - 1) / Long.SIZE];
   }
 
@@ -55,5 +58,20 @@ final class PageDiff {
 
   ChangedBytes result() {
     return ChangedBytes.of(BitSet.valueOf(mask));
+  }
+
+  /** As {@link #result}, with all bytes of each word of 2, 4 or 8 bytes in which one differs. */
+  ChangedBytes wordsOf(int wordBytes) {
+    long ofWord = (1L << wordBytes) - 1;
+    long firstOfEachWord = Long.divideUnsigned(-1, ofWord);
+    long[] words = new long[mask.length];
+    for (int i = 0; i < mask.length; i++) {
+      long any = mask[i];
+      for (int shift = 1; shift < wordBytes; shift *= 2) {
+        any |= any >>> shift;
+      }
+      words[i] = (any & firstOfEachWord) * ofWord;
+    }
+    return ChangedBytes.of(BitSet.valueOf(words)).within(0, length).asWholeWords();
   }
 }

@@ -60,6 +60,7 @@ public final class ExtendedAttributes {
   private final StripeAttribute stripes;
   private final EvictionAttributes eviction;
   private final SealAttribute seals;
+  private final WordAttribute words;
 
   /**
    * @param refresh brings the mappings of a file up to date
@@ -72,6 +73,7 @@ public final class ExtendedAttributes {
       ExportAttributes exports,
       SealAttribute seals,
       HomeAttribute homes,
+      WordAttribute words,
       Regions regions,
       EmptyFiles emptyFiles,
       Consumer<InodeId> refresh,
@@ -80,6 +82,7 @@ public final class ExtendedAttributes {
     this.exports = exports;
     this.seals = seals;
     this.homes = homes;
+    this.words = words;
     this.replicas = new ReplicasAttribute(metadata, regions, emptyFiles);
     this.stripes = new StripeAttribute(metadata);
     this.eviction = new EvictionAttributes(metadata);
@@ -101,6 +104,7 @@ public final class ExtendedAttributes {
       case VERSION -> version(inode).getBytes(StandardCharsets.UTF_8);
       case REPLICAS -> replicas.get(inode);
       case STRIPE -> stripes.get(inode);
+      case Metadata.WORD -> words.get(inode);
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED -> eviction.get(inode, plain(text));
       case Metadata.SEALED -> seals.get(inode);
       case Metadata.CACHE -> Messages.originOf(metadata.xattr(inode, CACHE));
@@ -175,6 +179,7 @@ public final class ExtendedAttributes {
       case HOME -> homes.set(inode, value, flags);
       case REPLICAS -> replicas.set(inode, value, flags);
       case STRIPE -> stripes.set(inode, value, flags);
+      case Metadata.WORD -> words.set(inode, value, flags);
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED ->
           eviction.set(inode, plain(text(name)), value, flags, caller);
       case Metadata.SEALED -> seals.set(inode, value);
@@ -190,6 +195,7 @@ public final class ExtendedAttributes {
       case HOME -> homes.remove(inode);
       case REPLICAS -> replicas.remove(inode);
       case STRIPE -> stripes.remove(inode);
+      case Metadata.WORD -> words.remove(inode);
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED ->
           eviction.remove(inode, plain(text(name)));
       case Metadata.SEALED -> seals.remove(inode);

@@ -2,6 +2,7 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.BitSet;
 import io.regionfs.data.ChangedBytes;
 import io.regionfs.posix.Memory;
 import io.regionfs.testing.Seeds;
@@ -86,6 +87,30 @@ public class PageDiffTest {
         before[at] = after[at];
       }
       assertThat(before).isEqualTo(after);
+    }
+  }
+
+  @Test
+  void aWordHasChangedIfOneOfItsBytesHas() {
+    Random random = new Random(Seeds.choose());
+    for (int round = 0; round < 60; round++) {
+      int word = 2 << round % 3;
+      int length = PAGE - random.nextInt(Long.BYTES);
+      byte[] after = new byte[PAGE];
+      BitSet expected = new BitSet();
+      for (int at : random.ints(300, 0, length).toArray()) {
+        after[at] = 1;
+        expected.set(at & -word, Math.min(length, (at & -word) + word));
+      }
+      set(new byte[PAGE], after);
+      diff = new PageDiff(length);
+      diff.compare(twin, page, length, 0, PAGE);
+      ChangedBytes changed = diff.wordsOf(word);
+      BitSet found = new BitSet();
+      for (int at = changed.first(); at < changed.last(); at = changed.nextChanged(at + 1)) {
+        found.set(at);
+      }
+      assertThat(found).isEqualTo(expected);
     }
   }
 

@@ -64,6 +64,7 @@ class SharedMappingsIT extends SharedCluster {
         "padding",
         "direct_descriptors",
         "sealed",
+        "whole_words",
         "write_ahead_log"
       })
   void mappingsKeepTheirPromises(String program) throws Exception {

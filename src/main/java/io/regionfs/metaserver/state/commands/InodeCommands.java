@@ -180,7 +180,7 @@ public final class InodeCommands {
   }
 
   /**
-   * Gives a new inode the ACLs and the number of copies that it inherits, and a directory also what
+   * Gives a new inode the ACLs, the word size and the number of copies that it inherits, and a directory also what
    * it says of new files.
    */
   void inherit(Directory parent, Create create, Inode made) {
@@ -192,6 +192,10 @@ public final class InodeCommands {
     ByteString stripe = PlacementXattrs.stripe(parent);
     if (made.isDirectory() && !stripe.isEmpty()) {
       put(made, PlacementXattrs.STRIPE, stripe);
+    }
+    ByteString word = PlacementXattrs.word(parent);
+    if (!word.isEmpty() && (made.isDirectory() || made.type() == FileType.FILE_TYPE_FILE)) {
+      put(made, PlacementXattrs.WORD, word);
     }
     ByteString copies = PlacementXattrs.replicas(parent);
     if (!copies.isEmpty() && (made.isDirectory() || made.type() == FileType.FILE_TYPE_FILE)) {

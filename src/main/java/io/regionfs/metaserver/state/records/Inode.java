@@ -301,6 +301,7 @@ public class Inode {
             .setFirstVersion(place.getFirstVersion())
             .setIdentity(place.getIdentity())
             .setSealPending(Seals.isPending(this))
+            .setWordBytes(isDirectory() ? 0 : PlacementXattrs.wordBytes(this))
             .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this));
     if (layout.part(0).hasBackups()) {
       message.addAllCopies(Messages.numbers(layout.part(0).inSync()));

@@ -5,13 +5,16 @@ import io.regionfs.meta.Metadata;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.proto.Create;
 
-/** The extended attributes by which users ask for replicas and stripes. */
+/** The extended attributes by which users ask for replicas, stripes and whole words. */
 public final class PlacementXattrs {
   /** The attribute {@link Metadata#REPLICAS} of files and directories. */
   public static final ByteString REPLICAS = ByteString.copyFromUtf8(Metadata.REPLICAS);
 
   /** The attribute {@link Metadata#STRIPE} of directories. */
   public static final ByteString STRIPE = ByteString.copyFromUtf8(Metadata.STRIPE);
+
+  /** The attribute {@link Metadata#WORD} of files and directories. */
+  public static final ByteString WORD = ByteString.copyFromUtf8(Metadata.WORD);
 
   private PlacementXattrs() {}
 
@@ -23,6 +26,16 @@ public final class PlacementXattrs {
   /** The value of {@link #STRIPE}; empty if the inode has none. */
   public static ByteString stripe(Inode inode) {
     return value(inode, STRIPE);
+  }
+
+  /** The value of {@link #WORD}; empty if the inode has none. */
+  public static ByteString word(Inode inode) {
+    return value(inode, WORD);
+  }
+
+  /** The number in {@link #WORD}; 0 if the inode has none. */
+  static int wordBytes(Inode inode) {
+    return digit(word(inode));
   }
 
   private static ByteString value(Inode inode, ByteString name) {
@@ -45,7 +58,10 @@ public final class PlacementXattrs {
 
   /** The number in {@link #REPLICAS}; 0 if the inode has none. */
   public static int wanted(Inode inode) {
-    ByteString value = replicas(inode);
+    return digit(replicas(inode));
+  }
+
+  private static int digit(ByteString value) {
     return value.size() == 1 ? value.byteAt(0) - '0' : 0;
   }
 }
