@@ -11,8 +11,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Attributes that say on which hosts the bytes of files are, and how they travel. RegionFS does not list them. What is
- * made in a directory follows the directory's.
+ * Attributes that say on which hosts the bytes of files are, and how they travel. RegionFS does not
+ * list them. What is made in a directory follows the directory's.
  *
  * <p>The stripes of a file cannot be set, so an archive does not have them as an extended
  * attribute, which other programs would try to set. It has a comment in the file's extended header,

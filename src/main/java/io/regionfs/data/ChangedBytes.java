@@ -71,7 +71,8 @@ public final class ChangedBytes {
     return new ChangedBytes(
         start,
         end,
-        mask == null || runEnd(start) >= end ? null : mask.get(start - first, end - first), wholeWords);
+        mask == null || runEnd(start) >= end ? null : mask.get(start - first, end - first),
+        wholeWords);
   }
 
   /** The same bytes, with positions that count from {@code origin}. */
@@ -159,7 +160,8 @@ public final class ChangedBytes {
 
   /**
    * Copies the changed bytes of a range between {@link #first} and {@link #last}. It stores no
-   * other byte, not even with its old value, because other hosts may be writing those. An aligned word of 2, 4 or 8 changed bytes is stored at once.
+   * other byte, not even with its old value, because other hosts may be writing those. An aligned
+   * word of 2, 4 or 8 changed bytes is stored at once.
    *
    * @param source the address of the byte at the position; {@code target} likewise
    */
@@ -181,8 +183,8 @@ public final class ChangedBytes {
   }
 
   /**
-   * Copies within 64 bytes: first the words of 8 bytes, then those of 4 and 2, then single bytes. Choosing a size for
-   * each place instead would be a branch that no processor predicts.
+   * Copies within 64 bytes: first the words of 8 bytes, then those of 4 and 2, then single bytes.
+   * Choosing a size for each place instead would be a branch that no processor predicts.
    */
   private static void copyMasked(long bits, long source, long target) {
     long pairs = bits & (bits >>> 1) & 0x5555555555555555L;

@@ -27,7 +27,8 @@ import org.slf4j.LoggerFactory;
  * see one-sided reads, and needs to know when to write back its mappings ({@link MappedStores}).
  *
  * <p>A lease shows that no other host writes the file, so files under a lease cost nothing. For the
- * others, this class keeps asking for the lease, and passes on the word size that comes with the answers. Thread-safe, without locks.
+ * others, this class keeps asking for the lease, and passes on the word size that comes with the
+ * answers. Thread-safe, without locks.
  */
 final class BorrowedFiles implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(BorrowedFiles.class);

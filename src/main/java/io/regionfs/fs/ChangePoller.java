@@ -1,6 +1,5 @@
 package io.regionfs.fs;
 
-import java.util.function.Consumer;
 import io.regionfs.data.Region;
 import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.fs.options.Coherence;
@@ -16,6 +15,7 @@ import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -85,7 +85,7 @@ final class ChangePoller implements AutoCloseable {
     this.updates = new SharedRuns<>(environment, Duration.ofSeconds(10));
   }
 
-  /** The listener hears of each answered poll of a file that others may write. It must not wait. */
+  /** The listener hears of each poll that another host has answered, while others may write the file. It must not wait. */
   void onPolled(Consumer<InodePages> listener) {
     polled = listener;
   }
@@ -174,9 +174,6 @@ final class ChangePoller implements AutoCloseable {
       boolean needed =
           (one.pages.mayBeKept() && !isCurrent.test(inode)) || needsFirstUpdate(one.pages);
       long workNanos = needed ? update(one.pages, When.POLLED) : 0;
-      if (needed && !last) {
-        polled.accept(one.pages);
-      }
       if ((!needed || (last && !one.pages.isSettling())) && tryEnd(one)) {
         return;
       }
@@ -210,6 +207,15 @@ final class ChangePoller implements AutoCloseable {
         return 0;
       }
       Region region = hold.inode().region();
+      long workNanos = update(pages, region, when);
+      if (when == When.POLLED && region.needsTransfers() && mayChange(pages.inode())) {
+        polled.accept(pages);
+      }
+      return workNanos;
+    }
+  }
+
+  private long update(InodePages pages, Region region, When when) {
       if (!pages.wasUpdated() && isCurrent.test(pages.inode())) {
         update.begin(pages, region, () -> isCurrent.test(pages.inode()));
         if (pages.wasUpdated()) {
@@ -221,7 +227,6 @@ final class ChangePoller implements AutoCloseable {
       }
       boolean unseen = when == When.POLLED && region.isPassedThroughAtHome();
       return update.run(pages, region, unseen ? When.ALWAYS : when, Unlogged.DROP);
-    }
   }
 
   @Override

@@ -132,7 +132,7 @@ final class RegionFile implements OpenFile {
     }
     try {
       Range pages = new Range(offset, offset + length);
-hold.inode().pages().read(region, pages, staging, ahead, forWords(sink));
+      hold.inode().pages().read(region, pages, staging, ahead, forWords(sink));
     } catch (FsException e) {
       throw explained(e);
     }

@@ -1,6 +1,5 @@
 package io.regionfs.fs;
 
-import io.regionfs.fs.xattrs.WordAttribute;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
@@ -27,6 +26,7 @@ import io.regionfs.fs.xattrs.HomeAttribute;
 import io.regionfs.fs.xattrs.HomeChoice;
 import io.regionfs.fs.xattrs.Placement;
 import io.regionfs.fs.xattrs.SealAttribute;
+import io.regionfs.fs.xattrs.WordAttribute;
 import io.regionfs.meta.EvictionCalls;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.NewInode;

@@ -139,7 +139,7 @@ public final class Messages {
             message.getSealed() ? Seal.SEALED : message.getSealPending() ? Seal.PENDING : Seal.NONE,
             message.getAtHome(),
             message.getDataVersion(),
- Math.max(1, message.getWordBytes())));
+            Math.max(1, message.getWordBytes())));
   }
 
   /** The layout of a file. One of version 0 travels in the fields that all releases know. */

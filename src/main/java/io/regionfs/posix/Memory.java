@@ -120,8 +120,9 @@ public final class Memory {
   }
 
   /**
-   * As {@link #copy}, and tears no word of 2, 4 or 8 bytes if both addresses are multiples of its size. The JVM copies in the largest unit that divides the addresses and the length, so the
-   * odd bytes at the end go apart.
+   * As {@link #copy}, and tears no word of 2, 4 or 8 bytes if both addresses are multiples of its
+   * size. The JVM copies in the largest unit that divides the addresses and the length, so the odd
+   * bytes at the end go apart.
    */
   public static void copyWords(long from, long to, long bytes) {
     long done = 0;

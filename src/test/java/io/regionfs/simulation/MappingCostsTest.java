@@ -3,6 +3,7 @@ package io.regionfs.simulation;
 import static io.regionfs.simulation.MappedPages.PAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
 import java.time.Duration;
@@ -72,6 +73,9 @@ class MappingCostsTest extends WorstMoments {
     makeFile(attribute, value);
     MappedPages even = map(mapper, Program.O_RDWR);
     MappedPages odd = map(third, Program.O_RDWR);
+    for (NodeHost host : List.of(mapper, third)) { // so that no timed write-back comes in between
+      open(host.node(), file).lock(new LockRequest(1, false, LockRequest.Kind.SHARED, 0, 7, 1), false);
+    }
     fillPage(even, 0x0001000100010001L);
     fillPage(odd, 0x0200020002000200L);
     List<Network.Call> stores =

@@ -64,12 +64,12 @@ class WholeWordsTest extends WorstMoments {
   }
 
   private static long element(long word, int offset, int bytes) {
-    return word >>> Byte.SIZE * (offset % Long.BYTES) & -1L >>> Long.SIZE - Byte.SIZE * bytes;
+    return (word >>> (Byte.SIZE * (offset % Long.BYTES))) & (-1L >>> (Long.SIZE - Byte.SIZE * bytes));
   }
 
   private static void store(MappedPages mapping, int offset, int bytes, long value) {
     long word = mapping.load(offset & -Long.BYTES);
-    long flipped = (element(word, offset, bytes) ^ value) << Byte.SIZE * (offset % Long.BYTES);
+    long flipped = (element(word, offset, bytes) ^ value) << (Byte.SIZE * (offset % Long.BYTES));
     mapping.store(offset & -Long.BYTES, word ^ flipped);
   }
 
@@ -93,7 +93,7 @@ class WholeWordsTest extends WorstMoments {
       for (int stores = 0; stores < 8; stores++) {
         MappedPages mapping = mappings.get(random.nextInt(mappings.size()));
         int at = RACED_FROM + random.nextInt(RACED_BYTES / bytes) * bytes;
-        long oneByte = random.nextLong(1, 256) << Byte.SIZE * random.nextInt(bytes);
+        long oneByte = random.nextLong(1, 256) << (Byte.SIZE * random.nextInt(bytes));
         long next = element(mapping.load(at & -Long.BYTES), at, bytes) ^ oneByte;
         stored.get(at - RACED_FROM).add(next);
         store(mapping, at, bytes, next);
@@ -126,7 +126,7 @@ class WholeWordsTest extends WorstMoments {
   void neighboursBothSurvive(int bytes) {
     makeFile("word", String.valueOf(bytes));
     mapEverywhere();
-    long neighbour = 1L << Byte.SIZE * bytes;
+    long neighbour = 1L << (Byte.SIZE * bytes);
     assertThat(race(0, 1, neighbour)).isEqualTo(1 | neighbour);
   }
 
@@ -156,7 +156,9 @@ class WholeWordsTest extends WorstMoments {
     mappings.get(1).store(0, 1);
     cluster.pass(Duration.ofSeconds(1));
     assertThat(reads).isNotEmpty();
-    assertThat(stores).hasSize(2).allMatch(call -> call.request().getHome().getStore().getWholeWords());
+    assertThat(stores)
+        .hasSize(2)
+        .allMatch(call -> call.request().getHome().getStore().getWholeWords());
   }
 
   @Test

@@ -190,7 +190,8 @@ public final class HomeConnection {
 
   private static boolean isHarmlessWhenLate(HomeCall call) {
     return switch (call.getCallCase()) {
-      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, READ_WORDS, EXPOSE, RETURN_LOAN, CACHE, LOAD -> true;
+      case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, READ_WORDS, EXPOSE, RETURN_LOAN, CACHE, LOAD ->
+          true;
       default -> false;
     };
   }

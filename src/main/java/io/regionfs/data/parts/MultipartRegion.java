@@ -99,7 +99,8 @@ public final class MultipartRegion implements Region {
       List<Piece> pieces = parts.pieces(offset, end);
 
       parts.forEach(
-          pieces, (part, piece) -> read(part, piece, buffer.from((int) (piece.offset() - offset)), sink));
+          pieces,
+          (part, piece) -> read(part, piece, buffer.from((int) (piece.offset() - offset)), sink));
       if (confirmSize(size, pieces)) {
         sink.accept(buffer.address(), (int) (end - offset));
         return;
@@ -117,12 +118,13 @@ public final class MultipartRegion implements Region {
         piece.offset(),
         piece.length(),
         target,
-        whole.replacedBy((address, count) -> {
-          if (address != target.address()) {
-            Memory.copyWords(address, target.address(), count);
-          }
-          Memory.fill(target.address() + count, piece.length() - count, (byte) 0);
-        }));
+        whole.replacedBy(
+            (address, count) -> {
+              if (address != target.address()) {
+                Memory.copyWords(address, target.address(), count);
+              }
+              Memory.fill(target.address() + count, piece.length() - count, (byte) 0);
+            }));
   }
 
   @Override

@@ -15,7 +15,8 @@ import java.util.List;
  * repeats the write for the part that is left.
  *
  * <p>Each run is a one-sided write, unless the runs outnumber their pages. Such <em>scattered</em>
- * bytes go to the home as whole pages with a mask. So do {@linkplain ChangedBytes#areWholeWords whole words}.
+ * bytes go to the home as whole pages with a mask. So do {@linkplain ChangedBytes#areWholeWords
+ * whole words}.
  */
 final class RemotePageWriter {
   private final RemoteWriter writer;
@@ -26,8 +27,10 @@ final class RemotePageWriter {
 
   /** Whether the home has to apply a mask to some of these pages. */
   static boolean needsMask(RemoteRegionState region, long offset, ChangedBytes changed) {
-    return keepsWordsWhole(region, changed) || (changed.hasGaps()
-        && changed.stretches(offset).stream().anyMatch(one -> isScattered(region, offset, one)));
+    return keepsWordsWhole(region, changed)
+        || (changed.hasGaps()
+            && changed.stretches(offset).stream()
+                .anyMatch(one -> isScattered(region, offset, one)));
   }
 
   /** A program that lends its memory takes only one-sided writes. */
@@ -78,7 +81,7 @@ final class RemotePageWriter {
     }
     List<ChangedBytes> stretches = changed.stretches(offset);
     if (transfer.region().isWrittenByHome()
- || keepsWordsWhole(transfer.region(), changed)
+        || keepsWordsWhole(transfer.region(), changed)
         || (stretches.size() == 1 && isScattered(transfer.region(), offset, changed))) {
       ForwardedWriter.overwrite(transfer, offset, changed, local);
       return word;

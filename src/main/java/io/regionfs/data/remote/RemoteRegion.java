@@ -270,9 +270,12 @@ final class RemoteRegion implements Region {
       return;
     }
     Local local = buffer.at(0);
-    int count = untilRead(transfer -> sink.needsWholeWords() && transfer.region().takesMasks()
- ? WordReader.read(transfer, offset, offset + wanted, local)
- : RemoteReader.read(transfer, offset, offset + wanted, local));
+    int count =
+        untilRead(
+            transfer ->
+                sink.needsWholeWords() && transfer.region().takesMasks()
+                    ? WordReader.read(transfer, offset, offset + wanted, local)
+                    : RemoteReader.read(transfer, offset, offset + wanted, local));
     if (access.leases() != null) {
       access.leases().settle(this, offset, offset + count);
     }

@@ -1,6 +1,5 @@
 package io.regionfs.data.remote;
 
-import io.regionfs.rpc.Payload;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.AttemptGuard;
 import io.regionfs.data.BufferTurn;
@@ -30,6 +29,7 @@ import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Settle;
+import io.regionfs.rpc.Payload;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.TransferException;
@@ -263,13 +263,15 @@ final class Transfer implements AutoCloseable {
   }
 
   /** The same, with memory for a payload. */
-  HomeReply call(HomeCall.Builder call, long bytes, @Nullable Payload payload) throws RpcException, InterruptedException {
+  HomeReply call(HomeCall.Builder call, long bytes, @Nullable Payload payload)
+      throws RpcException, InterruptedException {
     return source
         .caller()
         .once(
             region.link(),
             source.target().complete(call).build(),
-            source.options().attemptFor(bytes), payload);
+            source.options().attemptFor(bytes),
+            payload);
   }
 
   @Override

@@ -328,10 +328,11 @@ public final class InodePages {
    * @param isCopy whether the bytes at an address stay as they are during the call
    */
   private ReadSink digesting(Range range, long now, LongPredicate isCopy, ReadSink sink) {
-    return sink.replacedBy((address, count) -> {
-      recordByDigests(range, isCopy.test(address) ? address : 0, count, now);
-      sink.accept(address, count);
-    });
+    return sink.replacedBy(
+        (address, count) -> {
+          recordByDigests(range, isCopy.test(address) ? address : 0, count, now);
+          sink.accept(address, count);
+        });
   }
 
   /**
@@ -362,7 +363,12 @@ public final class InodePages {
   }
 
   private void readWithTwins(
-      Region region, Range range, TransferBuffer staging, FetchedBytes ahead, ReadSink sink, long now) {
+      Region region,
+      Range range,
+      TransferBuffer staging,
+      FetchedBytes ahead,
+      ReadSink sink,
+      long now) {
     int length = (int) (range.to() - range.from());
     // The kernel does not have these pages now, so their old twins are useless. Without these
     // twins, the thread that makes room for twins never waits for this read.
@@ -474,7 +480,8 @@ public final class InodePages {
    *
    * @param wordBytes all bytes of an aligned word of this size are written if one has changed
    */
-  public void write(Region region, long offset, TransferBuffer source, int position, int length, int wordBytes) {
+  public void write(
+      Region region, long offset, TransferBuffer source, int position, int length, int wordBytes) {
     writtenBack.set(true);
     long bytes = source.address() + position;
     ChangedBytes changed = compare(offset, bytes, length, wordBytes);

@@ -2,11 +2,11 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.BitSet;
 import io.regionfs.data.ChangedBytes;
 import io.regionfs.posix.Memory;
 import io.regionfs.testing.Seeds;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;

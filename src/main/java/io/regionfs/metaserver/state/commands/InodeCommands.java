@@ -180,8 +180,8 @@ public final class InodeCommands {
   }
 
   /**
-   * Gives a new inode the ACLs, the word size and the number of copies that it inherits, and a directory also what
-   * it says of new files.
+   * Gives a new inode the ACLs, the word size and the number of copies that it inherits, and a
+   * directory also what it says of new files.
    */
   void inherit(Directory parent, Create create, Inode made) {
     seals.inherit(parent, made);

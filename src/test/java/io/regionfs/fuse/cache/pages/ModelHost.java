@@ -352,7 +352,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
       keeper.writeBack(
           announcesWriteBacks ? offset : ANY,
           end,
-          () -> twins.write(region, offset, source, 0, bytes.length));
+          () -> twins.write(region, offset, source, 0, bytes.length, 1));
     }
   }
 
