@@ -85,7 +85,10 @@ final class ChangePoller implements AutoCloseable {
     this.updates = new SharedRuns<>(environment, Duration.ofSeconds(10));
   }
 
-  /** The listener hears of each poll that another host has answered, while others may write the file. It must not wait. */
+  /**
+   * The listener hears of each poll that another host has answered, while others may write the
+   * file. It must not wait.
+   */
   void onPolled(Consumer<InodePages> listener) {
     polled = listener;
   }
@@ -216,17 +219,17 @@ final class ChangePoller implements AutoCloseable {
   }
 
   private long update(InodePages pages, Region region, When when) {
-      if (!pages.wasUpdated() && isCurrent.test(pages.inode())) {
-        update.begin(pages, region, () -> isCurrent.test(pages.inode()));
-        if (pages.wasUpdated()) {
-          return 0;
-        }
+    if (!pages.wasUpdated() && isCurrent.test(pages.inode())) {
+      update.begin(pages, region, () -> isCurrent.test(pages.inode()));
+      if (pages.wasUpdated()) {
+        return 0;
       }
-      if (coherence != Coherence.NOTIFY) {
-        return update.run(pages, region, when, Unlogged.COMPARE);
-      }
-      boolean unseen = when == When.POLLED && region.isPassedThroughAtHome();
-      return update.run(pages, region, unseen ? When.ALWAYS : when, Unlogged.DROP);
+    }
+    if (coherence != Coherence.NOTIFY) {
+      return update.run(pages, region, when, Unlogged.COMPARE);
+    }
+    boolean unseen = when == When.POLLED && region.isPassedThroughAtHome();
+    return update.run(pages, region, unseen ? When.ALWAYS : when, Unlogged.DROP);
   }
 
   @Override

@@ -195,6 +195,7 @@ final class MappedStores implements AutoCloseable {
       leaveToSweep(pages);
       return;
     }
+    boolean unused = pages.takeWrittenBack(); // what a lock or msync(2) has sent needs no next turn
     long start = environment.nanos();
     try {
       pages.writeBack();

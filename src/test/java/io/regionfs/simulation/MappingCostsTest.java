@@ -74,7 +74,8 @@ class MappingCostsTest extends WorstMoments {
     MappedPages even = map(mapper, Program.O_RDWR);
     MappedPages odd = map(third, Program.O_RDWR);
     for (NodeHost host : List.of(mapper, third)) { // so that no timed write-back comes in between
-      open(host.node(), file).lock(new LockRequest(1, false, LockRequest.Kind.SHARED, 0, 7, 1), false);
+      open(host.node(), file)
+          .lock(new LockRequest(1, false, LockRequest.Kind.SHARED, 0, 7, 1), false);
     }
     fillPage(even, 0x0001000100010001L);
     fillPage(odd, 0x0200020002000200L);

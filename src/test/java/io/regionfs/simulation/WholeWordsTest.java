@@ -64,7 +64,8 @@ class WholeWordsTest extends WorstMoments {
   }
 
   private static long element(long word, int offset, int bytes) {
-    return (word >>> (Byte.SIZE * (offset % Long.BYTES))) & (-1L >>> (Long.SIZE - Byte.SIZE * bytes));
+    return (word >>> (Byte.SIZE * (offset % Long.BYTES)))
+        & (-1L >>> (Long.SIZE - Byte.SIZE * bytes));
   }
 
   private static void store(MappedPages mapping, int offset, int bytes, long value) {
