@@ -9,9 +9,16 @@ import org.jspecify.annotations.Nullable;
  * Reads a connection. Headers and small payloads go through a buffer, large payloads straight into
  * their target. All input is checked; input that is not allowed ends the connection. Guarded by the
  * link's receive lock.
+ *
+ * <p>The payload of a WRITE always goes through the buffer, and is stored in whole words. The
+ * kernel would stop wherever a packet ends, and another writer could then come between two parts of
+ * a word.
  */
 final class Receiver {
-  private static final int BUFFER_BYTES = 16 << 10;
+  /** Only long WRITEs use more than {@link #FILL_BYTES} of it. */
+  private static final int BUFFER_BYTES = 128 << 10;
+
+  private static final int FILL_BYTES = 16 << 10;
   private static final int AHEAD_BYTES = 4 << 10;
   private static final int IOVEC_BYTES = 16;
 
@@ -64,7 +71,7 @@ final class Receiver {
         pair.lost(0);
         return false;
       }
-      boolean direct = remaining > 0 && target != null && position == limit;
+      boolean direct = remaining > 0 && target != null && position == limit && type != Wire.WRITE;
       long n = direct ? scatter(stream) : fill(stream);
       if (n <= 0) {
         return ended(n);
@@ -134,7 +141,8 @@ final class Receiver {
       limit -= position;
       position = 0;
     }
-    asked = BUFFER_BYTES - limit;
+    int wanted = type == Wire.WRITE ? Math.max(FILL_BYTES, remaining + AHEAD_BYTES) : FILL_BYTES;
+    asked = Math.min(wanted, BUFFER_BYTES) - limit;
     long n = stream.receive(buffer + limit, asked);
     if (n > 0) {
       limit += (int) n;
@@ -229,9 +237,17 @@ final class Receiver {
       int bytes = Math.min(remaining, limit - position);
       Segments into = target;
       if (into != null) {
-        bytes = Math.min(bytes, into.length[segment] - segmentOffset);
+        int missing = Math.min(remaining, into.length[segment] - segmentOffset);
+        bytes =
+            type == Wire.WRITE
+                ? wholeWords(into.address[segment] + segmentOffset, missing, bytes)
+                : Math.min(bytes, missing);
+        if (bytes == 0 && missing > 0) {
+          return false;
+        }
         if (!copy(into, bytes)) {
           pair.targetFails(type <= Wire.LAST_REQUEST);
+          position = limit;
           return false;
         }
       }
@@ -239,6 +255,18 @@ final class Receiver {
       advance(bytes);
     }
     return remaining == 0;
+  }
+
+  /**
+   * How many of the bytes that have arrived to copy in one step: aligned words, or all that a write
+   * has of one word. 0 if more have to arrive.
+   */
+  private static int wholeWords(long to, int missing, int arrived) {
+    int ofFirstWord = Math.min(missing, Long.BYTES - (int) (to % Long.BYTES));
+    if (ofFirstWord < Long.BYTES) {
+      return arrived < ofFirstWord ? 0 : ofFirstWord;
+    }
+    return Math.min(missing, arrived) & -Long.BYTES;
   }
 
   private boolean copy(Segments into, int bytes) {

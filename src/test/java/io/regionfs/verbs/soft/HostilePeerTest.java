@@ -8,6 +8,7 @@ import com.ibm.disni.verbs.RdmaCm;
 import com.ibm.disni.verbs.RdmaCmEvent;
 import com.ibm.disni.verbs.RdmaCmEvent.EventType;
 import com.ibm.disni.verbs.RdmaCmId;
+import io.regionfs.testing.Polling;
 import io.regionfs.testing.Seeds;
 import io.regionfs.verbs.VerbsPair;
 import io.regionfs.verbs.VerbsPeer;
@@ -189,6 +190,32 @@ class HostilePeerTest {
     endsOnlyItself(frame(Wire.READ, 0, 64, 0, 0));
     endsOnlyItself(frame(Wire.WRITE, 0, 64, -1, 12345));
     endsOnlyItself(frame(Wire.FETCH_AND_ADD, 0, 8, 8, 1));
+  }
+
+  @Test
+  void aWriteThatPausesWithinAWordLeavesNoMixedWord() throws IOException {
+    try (Socket socket = dial();
+        VerbsPeer server = accept(socket)) {
+      int length = 300_000;
+      ByteBuffer bytes = ByteBuffer.allocateDirect(length);
+      IbvMr open = server.register(bytes, READABLE | IbvMr.IBV_ACCESS_REMOTE_WRITE);
+      byte[] ones = new byte[length - 5];
+      Arrays.fill(ones, (byte) -1);
+      send(socket, frame(Wire.WRITE, 0, ones.length, open.getAddr() + 3, open.getRkey()));
+      int sent = 0;
+      for (int word : new int[] {16, 4096, 200_000}) {
+        send(socket, Arrays.copyOfRange(ones, sent, word + 2));
+        sent = word + 2; // five bytes of this word
+        Polling.await(() -> bytes.getLong(word - Long.BYTES) == -1);
+        bytes.putLong(word, 0); // another writer
+      }
+      send(socket, Arrays.copyOfRange(ones, sent, ones.length));
+      Polling.await(() -> bytes.get(length - 3) == -1);
+
+      byte[] expected = new byte[length];
+      Arrays.fill(expected, 3, length - 2, (byte) -1);
+      assertThat(bytes.mismatch(ByteBuffer.wrap(expected))).isEqualTo(-1);
+    }
   }
 
   @Test
