@@ -1,6 +1,8 @@
 package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.WordCondition;
 import io.regionfs.data.remote.MemoryBatch;
 import io.regionfs.data.remote.MemoryPath;
 import io.regionfs.data.remote.OpenMemory;
@@ -47,7 +49,7 @@ import java.util.Set;
  * <p>A region does not grow by writing. {@link #resize} changes its size. A read of bytes that were
  * never written returns zeros, and takes a call to the home if there is no memory for them yet.
  *
- * <p>Atomic operations are atomic among all users of this class, on all hosts. A program that maps
+ * <p>Atomic operations are atomic among all users of this class and of regionfs.h, on all hosts. A program that maps
  * the file, or writes it through a mount, must not change the same words at the same time.
  *
  * <p>A file with copies or with several parts can be read and written too, but more slowly. Atomic
@@ -56,6 +58,9 @@ import java.util.Set;
  * <p>Safe for use by many threads. Failures are {@link RegionException}s.
  */
 public final class Region implements AutoCloseable {
+  /** One-sided changes wake nobody, so a reply that comes this soon is faster seen by reading. */
+  private static final long POLLING_NANOS = Duration.ofMillis(2).toNanos();
+
   private final OpenMemory file;
   private final RemoteMemory memory;
   private volatile boolean closed;
@@ -284,8 +289,9 @@ public final class Region implements AutoCloseable {
   }
 
   /**
-   * Waits until 8 bytes change. It reads them again and again, with pauses that grow from 10
-   * microseconds to 10 milliseconds, so many programs can wait.
+   * Waits until 8 bytes change. It reads them for two milliseconds, and then sleeps until the home
+   * wakes it: at once after an atomic operation through a mount, and within 50 milliseconds after
+   * any other change. It may miss a value that is soon replaced.
    *
    * @param offset a multiple of 8
    * @param known what they were
@@ -293,18 +299,50 @@ public final class Region implements AutoCloseable {
    */
   public long awaitChange(long offset, long known, Duration timeout)
       throws IOException, InterruptedException {
+    return await(offset, WordCondition.differsFrom(known), timeout);
+  }
+
+  /**
+   * Waits in the same way until 8 bytes are at least a number. Both count as unsigned.
+   *
+   * @param offset a multiple of 8
+   * @return the last value that was seen. It is less than {@code least} if the time is over
+   */
+  public long awaitAtLeast(long offset, long least, Duration timeout)
+      throws IOException, InterruptedException {
+    return await(offset, WordCondition.atLeast(least), timeout);
+  }
+
+  private long await(long offset, WordCondition until, Duration timeout)
+      throws IOException, InterruptedException {
     ChangePolling polling = new ChangePolling(timeout);
+    try {
+      long found = pollWord(offset, until, polling, POLLING_NANOS);
+      if (until.isMetBy(found) || polling.nanosLeft() <= 0) {
+        return found;
+      }
+      return memory.canWaitAtHome()
+          ? memory.await(WordCall.load(offset).waitingFor(until), found, polling.nanosLeft())
+          : pollWord(offset, until, polling, Long.MAX_VALUE);
+    } catch (FsException e) {
+      RemoteMemory unused = memory(); // fails if the region was closed
+      throw RegionException.of(e);
+    }
+  }
+
+  private long pollWord(long offset, WordCondition until, ChangePolling polling, long mostNanos)
+      throws IOException, InterruptedException {
     while (true) {
       long found = getLong(offset);
-      if (found != known || !polling.pause()) {
+      if (until.isMetBy(found) || polling.nanosWaited() >= mostNanos || !polling.pause()) {
         return found;
       }
     }
   }
 
   /**
-   * Waits until any byte of a range changes, in the same way. To wait for a large range, it is
-   * better to have its writers change a word.
+   * Waits until any byte of a range changes. It reads the range again and again, with pauses that
+   * grow to 10 milliseconds. So it is better to have its writers change a word.
    *
    * @param known what the range was, from {@code position} on. It is replaced by what the range is
    *     now

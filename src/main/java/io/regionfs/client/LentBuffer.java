@@ -4,7 +4,11 @@ import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.Slot;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.WordChange;
+import io.regionfs.data.words.WordMessages;
 import io.regionfs.meta.Messages;
+import io.regionfs.model.AppendIds;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -14,7 +18,6 @@ import io.regionfs.posix.memory.MappedMemory;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.Attached;
-import io.regionfs.proto.ChangeWord;
 import io.regionfs.proto.Expose;
 import io.regionfs.proto.Exposure;
 import io.regionfs.proto.Exposures;
@@ -32,6 +35,7 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
@@ -62,6 +66,12 @@ final class LentBuffer implements AutoCloseable {
 
   /** The registrations of the buffer's parts, and of the slot. */
   private record Keys(List<RegisteredMemory> parts, RegisteredMemory slot) {}
+
+  /** The last change of a word in each lane of {@link AppendIds}. */
+  @GuardedBy("this")
+  private final Map<Long, Changed> changes = new HashMap<>();
+
+  private record Changed(long id, long old) {}
 
   @GuardedBy("this")
   private boolean closed;
@@ -137,9 +147,7 @@ final class LentBuffer implements AutoCloseable {
    * @param access the most that the keys of that host may permit
    */
   synchronized HomeReply answer(HomeCall call, Access access) {
-    if (closed) {
-      throw new FsException(Errno.EIO, "the program has taken its memory back");
-    }
+    requireOpen();
     HomeReply.Builder reply = HomeReply.newBuilder();
     switch (call.getCallCase()) {
       case ATTACH -> reply.setAttached(attached(call, keysFor(access).slot()));
@@ -147,6 +155,13 @@ final class LentBuffer implements AutoCloseable {
       case DESCRIBE -> reply.setReport(report());
       case SEEK -> reply.setOffset(seek(call.getSeek()));
       case EXPOSE -> reply.setExposures(expose(call.getExpose(), access));
+      case FIND_WORD_CHANGE -> findWordChange(call.getFindWordChange().getId(), reply);
+      case CHANGE_WORD, USE_WORD -> {
+        if (call.hasChangeWord() || call.getUseWord().hasChange()) {
+          requireWritable(access);
+        }
+        return useWord(call);
+      }
       default -> {
         requireWritable(access);
         change(call, reply);
@@ -242,7 +257,6 @@ final class LentBuffer implements AutoCloseable {
         requireWithin(call.getGrow().getSize());
         reply.setSizeWord(Memory.getLongVolatile(slotAddress + Slot.SIZE));
       }
-      case CHANGE_WORD -> reply.setOldWord(change(call.getChangeWord()));
       case STORE -> reply.setAppend(store(call.getStore()));
       case APPEND -> requireWithin(size + call.getAppend().getData().size());
       case RESERVE_APPEND -> requireWithin(size + call.getReserveAppend());
@@ -286,19 +300,58 @@ final class LentBuffer implements AutoCloseable {
         .build();
   }
 
-  private long change(ChangeWord ask) {
-    if (ask.getOffset() < 0 || ask.getOffset() % Long.BYTES != 0) {
-      throw new FsException(Errno.EINVAL, "no aligned offset: " + ask.getOffset());
+  /** A repeated call finds its change by the id. Without one, nobody can tell. */
+  @GuardedBy("this")
+  private HomeReply useWord(HomeCall message) {
+    WordCall call = WordMessages.call(message);
+    WordChange change = call.change();
+    if (change == null) {
+      return WordMessages.reply(message, Memory.getLongVolatile(addressOf(call)));
     }
-    if (ask.getOffset() + Long.BYTES > size) {
-      throw new FsException(Errno.ENXIO, "the region ends before " + ask.getOffset());
+    Changed last = changes.get(AppendIds.laneOf(call.id()));
+    if (last != null && last.id == call.id()) {
+      return WordMessages.reply(message, last.old);
     }
-    long word = address + ask.getOffset();
-    requirePages(MappedMemory.isPresent(word));
-    if (ask.getAdd()) {
-      return Memory.getAndAddLong(word, ask.getValue());
+    boolean isRecorded = AppendIds.hasLane(call.id());
+    if (message.getUnansweredNanos() > 0 && !isRecorded) {
+      throw new FsException(Errno.ECONNRESET, "an atomic operation may have taken effect or not");
     }
-    return Memory.compareAndExchangeLong(word, ask.getExpected(), ask.getValue());
+    long old = change.applyAt(addressOf(call));
+    if (isRecorded) {
+      changes.put(AppendIds.laneOf(call.id()), new Changed(call.id(), old));
+    }
+    return WordMessages.reply(message, old);
+  }
+
+  @GuardedBy("this")
+  private void findWordChange(long changeId, HomeReply.Builder reply) {
+    Changed last = changes.get(AppendIds.laneOf(changeId));
+    if (last != null && last.id == changeId) {
+      reply.setOldWord(last.old);
+    } else if (!AppendIds.hasLane(changeId)) {
+      throw new FsException(Errno.ECONNRESET, "the change has no record");
+    }
+  }
+
+  /** For a watch. EIO once the buffer is closed. */
+  synchronized long load(WordCall call) {
+    requireOpen();
+    return Memory.getLongVolatile(addressOf(call));
+  }
+
+  private long addressOf(WordCall call) {
+    if (call.end() > size) {
+      throw new FsException(Errno.ENXIO, "the region ends before " + call.end());
+    }
+    requirePages(MappedMemory.isPresent(address + call.offset()));
+    return address + call.offset();
+  }
+
+  @GuardedBy("this")
+  private void requireOpen() {
+    if (closed) {
+      throw new FsException(Errno.EIO, "the program has taken its memory back");
+    }
   }
 
   /** When this returns, no other host can touch the buffer any more. */

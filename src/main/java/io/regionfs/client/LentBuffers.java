@@ -2,6 +2,10 @@ package io.regionfs.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.CallerAccess;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.words.WordMessages;
+import io.regionfs.data.words.WordSubscriptions;
+import io.regionfs.data.words.WordWatches;
 import io.regionfs.meta.NewInode;
 import io.regionfs.meta.client.MetadataClient;
 import io.regionfs.model.Attributes;
@@ -22,12 +26,14 @@ import io.regionfs.proto.Request;
 import io.regionfs.rpc.Refusal;
 import io.regionfs.rpc.RpcHandler;
 import io.regionfs.rpc.RpcResponder;
+import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Access;
 import io.regionfs.verbs.Fabric;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
@@ -38,10 +44,14 @@ import java.util.function.Consumer;
 final class LentBuffers implements RpcHandler, AutoCloseable {
   private final Fabric fabric;
   private final MetadataClient metadata;
+  private final WordWatches watches;
+  private final WordSubscriptions subscriptions;
   private final Map<InodeId, LentBuffer> buffers = new ConcurrentHashMap<>();
 
-  /** The caller closes both. */
-  LentBuffers(Fabric fabric, MetadataClient metadata) {
+  /** The caller closes the fabric and the metadata client. */
+  LentBuffers(Environment environment, Fabric fabric, MetadataClient metadata) {
+    this.watches = new WordWatches(environment);
+    this.subscriptions = new WordSubscriptions(environment, watches);
     this.fabric = fabric;
     this.metadata = metadata;
   }
@@ -126,14 +136,40 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
 
   @Override
   public void handle(Request request, RpcResponder responder) {
+    HomeCall call = request.getHome();
+    if (call.hasAwaitWords()) {
+      subscriptions.poll(call.getAwaitWords(), responder);
+      return;
+    }
+    long mark = watches.mark();
+    HomeReply answer;
     try {
-      responder.reply(
-          Reply.newBuilder()
-              .setHome(answer(request.getHome(), CallerAccess.of(request, responder)))
-              .build());
+      answer = answer(call, CallerAccess.of(request, responder));
     } catch (FsException e) {
       responder.reply(Refusal.of(e));
+      return;
     }
+    InodeId inode = new InodeId(call.getInode());
+    // A repeated call may have changed its word long ago. The next scan finds it otherwise.
+    if ((call.hasChangeWord() || call.getUseWord().hasChange()) && call.getUnansweredNanos() == 0) {
+      WordCall made = WordMessages.call(call);
+      watches.onChanged(inode, made.offset(), WordMessages.result(made, answer).current(), mark);
+    }
+    Reply reply = Reply.newBuilder().setHome(answer).build();
+    subscriptions.answer(call, reply, word -> watched(inode, word), responder);
+  }
+
+  private WordWatches.Word watched(InodeId inode, WordCall call) {
+    return new WordWatches.Word(
+        inode, call.offset(), () -> OptionalLong.of(find(inode).load(call)));
+  }
+
+  private LentBuffer find(InodeId inode) {
+    LentBuffer buffer = buffers.get(inode);
+    if (buffer == null) {
+      throw new FsException(Errno.EIO, "the program does not lend this memory any more");
+    }
+    return buffer;
   }
 
   private HomeReply answer(HomeCall call, Access access) {
@@ -152,11 +188,7 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
         return HomeReply.newBuilder().setMissing(missing).build();
       }
       default -> {
-        LentBuffer buffer = buffers.get(new InodeId(call.getInode()));
-        if (buffer == null) {
-          throw new FsException(Errno.EIO, "the program does not lend this memory any more");
-        }
-        return buffer.answer(call, access);
+        return find(new InodeId(call.getInode())).answer(call, access);
       }
     }
   }
@@ -164,6 +196,8 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
   /** Ends what the program has not ended. The metadata service removes the names. */
   @Override
   public void close() {
+    subscriptions.close();
+    watches.close();
     buffers.values().forEach(LentBuffer::close);
     buffers.clear();
   }

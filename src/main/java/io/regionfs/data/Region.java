@@ -3,6 +3,7 @@ package io.regionfs.data;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import java.time.Instant;
 import java.util.BitSet;
@@ -235,6 +236,29 @@ public interface Region extends AutoCloseable {
    */
   default long copyFrom(Region source, long from, long to, long length) {
     return NOT_AT_HOME;
+  }
+
+  /**
+   * Reads or changes a word atomically. If the call waits for something, another host may hold its
+   * answer back for a moment. ENXIO beyond the end; ECONNRESET if the outcome is not known.
+   */
+  default WordCall.Result useWord(WordCall call) {
+    throw new FsException(Errno.EOPNOTSUPP, "this kind of file has no atomic operations");
+  }
+
+  /** As {@link #useWord} without a change, in one short attempt. Null if that fails. */
+  default WordCall.@Nullable Result tryLoadWord(WordCall load) {
+    return null;
+  }
+
+  /** Reads a word. Unless it meets the call's condition, its home tells the listener later. */
+  default WordWatch watchWord(WordCall load, WordWatch.Listener listener) {
+    throw new FsException(Errno.EOPNOTSUPP, "this kind of file has no waits");
+  }
+
+  /** The host that a whole file has last known to have a byte. Does not wait. */
+  default NodeId primaryAt(long offset) {
+    return NodeId.NONE;
   }
 
   RegionStat stat();

@@ -12,6 +12,7 @@ import io.regionfs.model.RegionStat;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -282,4 +283,12 @@ public interface Regions extends AutoCloseable {
 
   @Override
   void close();
+
+  /**
+   * The old word if a host has made a change that an earlier process has sent it, also if the file
+   * has moved since. ECONNRESET if that cannot be known.
+   */
+  default OptionalLong findWordChange(InodeId inode, NodeId host, AppendQuery query) {
+    throw new FsException(Errno.ECONNRESET, "it is not known whether a word was changed");
+  }
 }

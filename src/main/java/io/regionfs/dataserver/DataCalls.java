@@ -344,9 +344,6 @@ final class DataCalls {
         }
         return HomeReplies.sizeWord(grow(region, call.getGrow(), call.getWriteLease()));
       }
-      case CHANGE_WORD -> {
-        return HomeReplies.oldWord(region.changes().changeWord(call.getChangeWord()));
-      }
       case DIGESTS -> {
         return digests(region, call.getDigests());
       }

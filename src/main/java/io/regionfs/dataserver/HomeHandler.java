@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -56,6 +57,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
 
   private final Environment environment;
   private final DataCalls calls;
+  private final WordCalls words;
   private final ReplicationCalls replicationCalls;
   private final AdminCalls adminCalls;
   private final LoadCalls loadCalls;
@@ -105,11 +107,22 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     moves = new CallQueue(environment, "hand-over");
 
     calls = new DataCalls(memory, others, leases);
+    words = new WordCalls(memory);
+    memory.wordWatches().reportFilesTo(this::writeBackForWaiters);
     replicationCalls = new ReplicationCalls(memory, replication);
     adminCalls = new AdminCalls(memory, replication);
     loadCalls = new LoadCalls(memory, replicator);
     for (HomeCall.CallCase kind : HomeCall.CallCase.values()) {
       counts.put(kind, new LongAdder());
+    }
+  }
+
+  /** Stores into this host's mappings have to reach waiters as they reach borrowers. */
+  private void writeBackForWaiters(List<InodeId> files) {
+    try {
+      var unused = mapped.onBorrowed(files, false);
+    } catch (FsException e) {
+      LOG.debug("No pages are written back for waiters: {}", e.getMessage());
     }
   }
 
@@ -171,6 +184,10 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       loadCalls.answer(call.getLoad(), responder::reply);
       return;
     }
+    if (call.hasAwaitWords()) {
+      words.poll(call, responder);
+      return;
+    }
     if (call.hasBorrow()) {
       answerBorrower(call, responder);
       return;
@@ -206,7 +223,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
 
   private void dispatch(Request request, RpcResponder responder) {
     HomeCall call = request.getHome();
-    boolean quick = calls.isQuick(call);
+    boolean quick = calls.isQuick(call) || words.isQuick(call);
     if (quick && !wouldWait(call)) {
       serve(request, responder);
     } else if (!(quick ? ordinary : queueFor(call)).offer(() -> serve(request, responder))) {
@@ -252,12 +269,24 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           FENCE,
           CHANGE_WORD,
           RECALL_WRITE_LEASE ->
-          answered.once(
-              request,
-              () -> changes.run(request, responder, () -> answer(request, responder)),
-              responder::reply);
+          changeOnce(request, responder, responder::reply);
+      case USE_WORD -> useWord(request, responder);
       case CACHE -> answerCache(request, responder);
       default -> responder.reply(answer(request, responder));
+    }
+  }
+
+  private void changeOnce(Request request, RpcResponder responder, Consumer<Reply> send) {
+    answered.once(
+        request, () -> changes.run(request, responder, () -> answer(request, responder)), send);
+  }
+
+  private void useWord(Request request, RpcResponder responder) {
+    Consumer<Reply> send = reply -> words.send(request.getHome(), reply, responder);
+    if (request.getHome().getUseWord().hasChange()) {
+      changeOnce(request, responder, send);
+    } else {
+      send.accept(answer(request, responder));
     }
   }
 
@@ -333,6 +362,9 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       if (call.hasReadWords()) {
         return calls.readWords(call, responder);
       }
+      if (WordCalls.answers(call)) {
+        return words.answer(call);
+      }
       if (AdminCalls.answers(call)) {
         return adminCalls.answer(call);
       }
@@ -375,6 +407,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       case READ_WORDS -> true;
       case READ_FILES -> call.getReadFiles().getJoin().getNumber() == 0;
       case CACHE -> CacheCalls.isReading(call.getCache());
+      case USE_WORD -> !call.getUseWord().hasChange();
       case EXPOSE -> !call.getExpose().getWrite();
       default -> false;
     };
@@ -384,6 +417,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   @Override
   public void close() {
     loadCalls.close();
+    words.close();
     CompletableFuture<Void> drained =
         CompletableFuture.allOf(ordinary.close(), copier.close(), recalls.close(), moves.close());
     try {

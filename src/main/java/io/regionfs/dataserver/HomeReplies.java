@@ -198,10 +198,6 @@ final class HomeReplies {
     return reply(HomeReply.newBuilder().setFenced(Fenced.newBuilder().setFreeBytes(freeBytes)));
   }
 
-  static Reply oldWord(long word) {
-    return reply(HomeReply.newBuilder().setOldWord(word));
-  }
-
   static Reply introduced(long appendRecords) {
     return reply(HomeReply.newBuilder().setAppendRecords(appendRecords));
   }

@@ -71,8 +71,10 @@ final class RunningChanges {
               COPY_FROM_HOME,
               TRUNCATE,
               ALLOCATE,
-              CHANGE_WORD ->
+              CHANGE_WORD,
+              FIND_WORD_CHANGE ->
               true;
+          case USE_WORD -> call.getUseWord().hasChange();
           default -> false; // the others follow one of these
         };
     // The earlier call may be waiting for the end of a write under a lease.

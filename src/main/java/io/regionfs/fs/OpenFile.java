@@ -44,6 +44,11 @@ public interface OpenFile extends AutoCloseable {
     throw new FsException(Errno.EOPNOTSUPP, "no copies");
   }
 
+  /** The atomic operations and waits of a file that is not {@linkplain #isSealed sealed}. */
+  default FileWords words() {
+    throw new FsException(Errno.EOPNOTSUPP, "this kind of file has no atomic operations");
+  }
+
   /** Whether the file was sealed before this open. Then {@link #flush} only ends locks. */
   default boolean isSealed() {
     return false;

@@ -187,6 +187,20 @@ final class PageCoherence implements KeptPages, AutoCloseable {
     }
   }
 
+  /** The half of {@link #atLock} after which others see what this host has stored. */
+  void release(InodeId inode) {
+    InodePages pages = inodes.pages(inode);
+    ForgetListener listener = kernel;
+    if (pages == null || listener == null || !pages.mayBeDirty() || staysAtLock(pages, listener)) {
+      return;
+    }
+    if (pages.areMany()) {
+      pages.writeBack();
+    } else {
+      pages.drop();
+    }
+  }
+
   private boolean staysAtLock(InodePages pages, ForgetListener listener) {
     return coherence == Coherence.NONE
         // Without a lease, the drop is also for the size.

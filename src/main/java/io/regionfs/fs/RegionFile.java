@@ -44,6 +44,7 @@ final class RegionFile implements OpenFile {
   private final OpenInodes.Hold hold;
   private final OpenFlags flags;
   private final FileLocks locks;
+  private final FileWords words;
   private final boolean keepsPages;
   private final ExportedFiles exporters;
   private final SmallFiles.Reader small;
@@ -76,6 +77,7 @@ final class RegionFile implements OpenFile {
       boolean keepsPages,
       ExportedFiles exporters,
       SmallFiles smallFiles,
+      FileWords.Host wordHost,
       int opener) {
     this.small = smallFiles.new Reader(hold.inode().id());
     this.exporters = exporters;
@@ -83,6 +85,7 @@ final class RegionFile implements OpenFile {
     this.hold = hold;
     this.flags = flags;
     this.locks = locks;
+    this.words = new FileWords(wordHost, hold.inode(), locks, this::explained);
     this.keepsPages = keepsPages;
     this.knownFailure = flags.write() ? hold.inode().pages().lastFailure() : null;
     this.syncedFailure = knownFailure;
@@ -197,6 +200,11 @@ final class RegionFile implements OpenFile {
     } catch (FsException e) {
       throw explained(e);
     }
+  }
+
+  @Override
+  public FileWords words() {
+    return words;
   }
 
   @Override

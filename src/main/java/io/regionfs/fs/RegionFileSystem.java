@@ -5,6 +5,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
 import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.data.words.WordWaits;
 import io.regionfs.fs.FileSystem.ForgetListener;
 import io.regionfs.fs.inodes.EmptyFiles;
 import io.regionfs.fs.inodes.ExportedFiles;
@@ -82,6 +83,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private final ExportedFiles exporters;
   private final SealedFile.Host sealedFiles;
   private final PageCoherence keptPages;
+  private final FileWords.Host words;
   private final BorrowedFiles borrowed;
   private final MappedStores stores;
   private final Lifetime lifetime;
@@ -123,6 +125,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
         new OpenInodes(environment, metadata, regions, policy, evictor, options.accessTimes());
     this.emptyFiles = new EmptyFiles(inodes, regions);
     this.keptPages = new PageCoherence(environment, metadata, regions, inodes, self, coherence);
+    this.words = new FileWords.Host(metadata, new WordWaits(environment), keptPages);
     this.borrowed = new BorrowedFiles(environment, metadata, regions, inodes, self);
     this.stores = new MappedStores(environment, inodes, evictor, locks);
     keptPages.poller().onPolled(stores::onPolled);
@@ -509,7 +512,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       borrowed.onReadable(hold.inode().id());
     }
     FileLocks fileLocks = newLocks(hold.inode().id());
-    return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, smallFiles, caller.pid());
+    return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, smallFiles, words, caller.pid());
   }
 
   /** See {@link SealedFile.Host}. */
@@ -938,6 +941,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void close() {
     exporters.close();
+    words.waits().close();
     keptPages.close();
     borrowed.close();
     stores.close();

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fuse.activity.MountActivity;
+import io.regionfs.fuse.activity.WordWaiter;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.pages.PageCache;
 import io.regionfs.fuse.handlers.ChangeFence;
@@ -29,6 +30,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -421,6 +423,11 @@ public final class FuseMount implements AutoCloseable {
   /** What programs have done in it since the start. */
   public MountActivity activity() {
     return service.activity();
+  }
+
+  /** The programs that wait for words now. A wait appears within 30 ms. */
+  public List<WordWaiter> wordWaiters() {
+    return service.dispatcher().wordWaiters();
   }
 
   public ChangeFence changes() {

@@ -63,6 +63,7 @@ public final class RequestService implements RequestHandler {
     this.passThrough = new PassThrough(channel, fileSystem, records.handles());
     this.dispatcher =
         new Dispatcher(fileSystem, caches, passThrough, interrupts, squashRoot, records);
+    dispatcher.answerWaitsThrough(gate);
   }
 
   @Override

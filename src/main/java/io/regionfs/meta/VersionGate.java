@@ -28,6 +28,9 @@ public final class VersionGate {
   /** The name of the row for {@link Metadata#WORD}. */
   public static final String WORD_SIZE = "word_size";
 
+  /** The name of the row for the calls to homes that operate on words for mounts, and wait. */
+  public static final String WORDS = "words";
+
   /** What this release has added. The next release deletes these rows. */
   static final List<Row> TABLE =
       List.of(
@@ -42,6 +45,7 @@ public final class VersionGate {
           new Row(10, "Open.mapper", Until.UNUSED, "the mark for a lost host's mappings"),
           new Row(10, WORD_SIZE, Until.REFUSED, "the attribute user.regionfs.word"),
           new Row(10, "Query.paths_of", Until.REFUSED, "the present path of a file"),
+          new Row(10, WORDS, Until.REFUSED, "an atomic operation or a wait through a mount"),
           new Row(10, WRITE_BACK, Until.REFUSED, "a write-back on all hosts"));
 
   /** The last {@link Revision} that the previous release knows. */

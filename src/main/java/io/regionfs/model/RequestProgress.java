@@ -1,5 +1,6 @@
 package io.regionfs.model;
 
+import java.util.OptionalLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -17,7 +18,8 @@ public interface RequestProgress {
     RENAME,
     SET_XATTR,
     REMOVE_XATTR,
-    APPEND
+    APPEND,
+    WORD
   }
 
   /** Notes nothing. */
@@ -91,5 +93,38 @@ public interface RequestProgress {
   /** An append is about to begin. Returns its id; 0: the caller chooses one. */
   default long appending(long layoutVersion) {
     return 0;
+  }
+
+  /**
+   * The change of a word that a host may have carried out.
+   *
+   * @param since as in {@link Append}
+   */
+  record SentChange(long id, NodeId host, long since) {}
+
+  /** The change that an earlier process has sent for this request; null: there is none. */
+  default @Nullable SentChange earlierWordChange() {
+    return null;
+  }
+
+  /**
+   * A word's change is about to be sent to this host, and no other host has made it. Returns its
+   * id; 0: the caller chooses one.
+   */
+  default long changingWordAt(NodeId host) {
+    return 0;
+  }
+
+  /** The change was made, and has found this word. */
+  default void onWordChanged(long old) {}
+
+  /** What {@link #onWordChanged} has noted for this request, in any process. */
+  default OptionalLong changedWord() {
+    return OptionalLong.empty();
+  }
+
+  /** Another thread is going to answer the request, and then runs the result. */
+  default Runnable keepRecord() {
+    return () -> {};
   }
 }

@@ -5,6 +5,7 @@ import io.regionfs.data.Extension;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.PageRuns;
 import io.regionfs.data.Region;
+import io.regionfs.data.WordCall;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -12,10 +13,10 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
-import io.regionfs.proto.ChangeWord;
 import io.regionfs.store.CallerFence;
 import io.regionfs.store.ChangeOrder;
 import io.regionfs.store.LentRegion;
+import io.regionfs.store.LentWords;
 import io.regionfs.store.MemoryBytes;
 import io.regionfs.store.MemorySource;
 import io.regionfs.store.RegisteredSource;
@@ -720,16 +721,29 @@ public final class PrimaryReplica implements ChangeOrder {
 
   /** A word changes here first, which only a region that promises no backups can afford. */
   @Override
-  public long changeWord(ChangeWord ask) {
+  public long changeWord(WordCall call, LentWords.Journal journal) {
     if (!isOnlyMoving()) {
       throw new FsException(
           Errno.EOPNOTSUPP,
           "the file has copies, and an atomic operation would change only one of them: set user.regionfs.replicas of the file to 1");
     }
+    LentWords.Journal untilBackups =
+        new LentWords.Journal() {
+          @Override
+          public void onBegun(long before, boolean isAlone) {
+            journal.onBegun(before, false);
+          }
+        };
     return inOrder(
         () -> {
-          long old = region.words().change(ask);
-          atBackups(backup -> resync.send(backup, ask.getOffset(), ask.getOffset() + Long.BYTES));
+          long old = region.words().change(call, untilBackups);
+          try {
+            atBackups(backup -> resync.send(backup, call.offset(), call.end()));
+          } catch (FsException e) { // after any other errno, the caller would repeat the change
+            throw new FsException(
+                Errno.ECONNRESET, "a word has changed during a move that may lose it", e);
+          }
+          journal.onMade(old);
           return old;
         });
   }

@@ -20,8 +20,10 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -30,7 +32,8 @@ import org.slf4j.LoggerFactory;
 /**
  * The last append of each lane ({@link AppendIds}) to the regions of this home. So an append is
  * made once, whether its sender or this home is restarted before the answer, or this home is killed
- * and mounted again. The callers have the region's turn to append. Safe for use by many threads.
+ * and mounted again. The callers have the region's turn to append. The change of a word
+ * takes a lane as an append does, and is made once in the same way. Safe for use by many threads.
  */
 public final class AppendRecords {
   private static final Logger LOG = LoggerFactory.getLogger(AppendRecords.class);
@@ -51,6 +54,12 @@ public final class AppendRecords {
   /** When it began, by {@link Environment#nanos}. */
   private static final int TIME = 5;
 
+  /** Of a word's change: the old word, the new one, and where it is or {@link #ANY_END}. */
+  private static final int OLD_WORD = OFFSET;
+
+  private static final int NEW_WORD = END;
+  private static final int PLACE = 6;
+
   /** In progress at the size {@link #OFFSET}. It moves the size to {@link #END} in one step. */
   private static final long BEGUN = 0;
 
@@ -60,6 +69,12 @@ public final class AppendRecords {
   private static final long DOUBTFUL = 2;
 
   private static final long UNKNOWN = 3;
+
+  /** The states of a word's change. Its record has an {@link #OLD_WORD} in place of an offset. */
+  private static final long WORD_BEGUN = 4;
+
+  private static final long WORD_CHANGED = 5;
+  private static final long WORD_UNKNOWN = 6;
 
   /** The {@link #END} if the kernel may append too, so that the size proves nothing. */
   private static final long ANY_END = -1;
@@ -107,7 +122,7 @@ public final class AppendRecords {
     RecordTable table = RecordTable.inMemory();
     table.set(Header.CREATED, mount.get(Header.CREATED));
     for (int slot : mount.all(Kind.APPEND)) {
-      long[] fields = new long[TIME + 1];
+      long[] fields = new long[PLACE + 1];
       Arrays.setAll(fields, field -> field == TIME ? environment.nanos() : mount.get(slot, field));
       int unused = table.add(Kind.APPEND, fields);
     }
@@ -156,6 +171,9 @@ public final class AppendRecords {
     for (Iterator<Integer> all = lanes.values().iterator(); all.hasNext(); ) {
       int slot = all.next();
       long state = table.get(slot, STATE);
+      if (state >= WORD_BEGUN) {
+        continue;
+      }
       long size = state == BEGUN ? sizes.applyAsLong(new InodeId(table.get(slot, INODE))) : -1;
       if (size == table.get(slot, OFFSET)) {
         table.remove(slot);
@@ -163,6 +181,80 @@ public final class AppendRecords {
       } else if (state != MADE) {
         table.set(slot, STATE, size >= 0 && size == table.get(slot, END) ? MADE : UNKNOWN);
       }
+    }
+  }
+
+  /**
+   * As {@link #recover}, for changes of words.
+   *
+   * @param words reads a word of a region; empty if that fails
+   */
+  public synchronized void recoverWords(BiFunction<InodeId, Long, OptionalLong> words) {
+    for (int slot : List.copyOf(lanes.values())) {
+      if (table.get(slot, STATE) == WORD_BEGUN) {
+        long place = table.get(slot, PLACE);
+        InodeId inode = new InodeId(table.get(slot, INODE));
+        OptionalLong word = place == ANY_END ? OptionalLong.empty() : words.apply(inode, place);
+        if (word.equals(OptionalLong.of(table.get(slot, OLD_WORD)))) {
+          remove(AppendIds.laneOf(table.get(slot, ID)));
+        } else {
+          boolean made = word.equals(OptionalLong.of(table.get(slot, NEW_WORD)));
+          table.set(slot, STATE, made ? WORD_CHANGED : WORD_UNKNOWN);
+        }
+      }
+    }
+  }
+
+  /**
+   * The old word if its change has a record.
+   *
+   * @throws FsException ECONNRESET if the outcome is not known
+   */
+  public synchronized OptionalLong findWordChange(long id, InodeId inode) {
+    Integer slot = slotOf(id, inode);
+    if (slot == null) {
+      return OptionalLong.empty();
+    }
+    if (table.get(slot, STATE) != WORD_CHANGED) {
+      throw unknownWordChange(inode);
+    }
+    return OptionalLong.of(table.get(slot, OLD_WORD));
+  }
+
+  public static FsException unknownWordChange(InodeId inode) {
+    return new FsException(
+        Errno.ECONNRESET,
+        "the home of file %s has failed during an atomic operation, which may have taken effect or not"
+            .formatted(inode));
+  }
+
+  /**
+   * A word is about to change, between {@link #enter} and {@link #leaveWordChange}.
+   *
+   * @param place its offset if it will show whether the change was made; otherwise negative
+   */
+  public synchronized void beginWordChange(
+      long id, InodeId inode, long place, long before, long after) {
+    if (AppendIds.hasLane(id)) {
+      long known = place < 0 ? ANY_END : place;
+      replace(id, inode.value(), WORD_BEGUN, before, after, environment.nanos(), known);
+    }
+  }
+
+  public synchronized void onWordChanged(long id, InodeId inode, long old) {
+    Integer slot = slotOf(id, inode);
+    if (slot != null) {
+      table.set(slot, OLD_WORD, old);
+      table.set(slot, STATE, WORD_CHANGED);
+    }
+  }
+
+  /** The change has ended, perhaps by a failure. */
+  public synchronized void leaveWordChange(long id, InodeId inode) {
+    ended(id);
+    Integer slot = slotOf(id, inode);
+    if (slot != null && table.get(slot, STATE) == WORD_BEGUN) {
+      table.set(slot, STATE, WORD_UNKNOWN);
     }
   }
 
@@ -204,12 +296,18 @@ public final class AppendRecords {
    * @param direct whether the kernel may append to the region, too
    */
   public void begin(long id, InodeId inode, long size, long end, boolean direct) {
+    enter(id);
+    record(id, inode, size, direct ? ANY_END : end);
+  }
+
+  /** Waits while changes are {@linkplain #pause paused}, and counts this one as in progress. */
+  public void enter(long id) {
     while (true) {
       Pause paused;
       synchronized (this) {
         paused = pause;
         if (paused == null) {
-          record(id, inode, size, direct ? ANY_END : end);
+          inProgress.add(id);
           return;
         }
       }
@@ -221,21 +319,23 @@ public final class AppendRecords {
     }
   }
 
-  @GuardedBy("this")
-  private void record(long id, InodeId inode, long size, long end) {
-    inProgress.add(id);
-    if (!AppendIds.hasLane(id) || slotOf(id, inode) != null) {
-      return;
+  private synchronized void record(long id, InodeId inode, long size, long end) {
+    if (AppendIds.hasLane(id) && slotOf(id, inode) == null) {
+      replace(id, inode.value(), BEGUN, size, end, environment.nanos());
     }
+  }
+
+  /** Replaces the record of a lane. */
+  @GuardedBy("this")
+  private void replace(long... fields) {
+    long id = fields[ID];
     remove(AppendIds.laneOf(id));
     if (lanes.size() >= MOST_LANES) {
       Map.Entry<Long, Integer> oldest = lanes.entrySet().iterator().next();
       table.set(Header.CREATED, table.get(oldest.getValue(), TIME));
       remove(oldest.getKey());
     }
-    lanes.put(
-        AppendIds.laneOf(id),
-        table.add(Kind.APPEND, id, inode.value(), BEGUN, size, end, environment.nanos()));
+    lanes.put(AppendIds.laneOf(id), table.add(Kind.APPEND, fields));
   }
 
   @GuardedBy("this")

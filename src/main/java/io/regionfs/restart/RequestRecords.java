@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -19,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * before its change can take effect, and loses it after the reply. Safe for use by many threads.
  */
 public final class RequestRecords {
-  /** The fields of a record. The last three depend on the state. */
+  /** The fields of a record. The last four depend on the state. */
   private static final int REQUEST = 0;
 
   private static final int STATE = 1;
@@ -27,6 +28,7 @@ public final class RequestRecords {
   private static final int SERIES = 3;
   private static final int NUMBER = 4;
   private static final int SINCE = 5;
+  private static final int OLD_WORD = 6;
 
   private static final long NOT_DONE = 0;
 
@@ -41,6 +43,12 @@ public final class RequestRecords {
 
   /** An append with the id {@link #SERIES}, under the layout version {@link #NUMBER}. */
   private static final long APPENDING = 5;
+
+  /** The change of a word with the id {@link #SERIES}, at the host {@link #NUMBER}. */
+  private static final long CHANGING_WORD = 6;
+
+  /** That change has found {@link #OLD_WORD}. */
+  private static final long CHANGED_WORD = 7;
 
   /** The bits of {@link #NUMBER} above the version have the only home that was tried, or 0. */
   private static final int VERSION_BITS = 40;
@@ -78,7 +86,7 @@ public final class RequestRecords {
     this.table = table;
     for (int slot : table.all(Kind.REQUEST)) {
       inherited.put(table.get(slot, REQUEST), slot);
-      if (table.get(slot, STATE) == APPENDING) {
+      if (table.get(slot, STATE) == APPENDING || table.get(slot, STATE) == CHANGING_WORD) {
         appendIds.reserve(table.get(slot, SERIES));
       }
     }
@@ -189,11 +197,12 @@ public final class RequestRecords {
       this.isInherited = slot != null;
       this.slot = slot;
       this.state = slot == null ? NOT_DONE : table.get(slot, STATE);
+      this.appendId = slot != null && state == CHANGING_WORD ? table.get(slot, SERIES) : 0;
     }
 
-    /** What earlier processes have done for this request, unless it is an append. */
+    /** What earlier processes have done for this request, unless a home makes its change. */
     public Outcome earlierOutcome() {
-      if (slot == null || state == NOT_DONE || state == APPENDING) {
+      if (slot == null || state == NOT_DONE || state == APPENDING || change == Change.WORD) {
         return Outcome.NOT_DONE;
       }
       return state == DONE ? Outcome.done(table.get(slot, NEW_INODE)) : Outcome.UNKNOWN;
@@ -291,6 +300,45 @@ public final class RequestRecords {
         begin(APPENDING, 0, appendId, layoutVersion, System.nanoTime());
       }
       return appendId;
+    }
+
+    @Override
+    public @Nullable SentChange earlierWordChange() {
+      if (slot == null || state != CHANGING_WORD || attempted) {
+        return null;
+      }
+      NodeId host = new NodeId((int) table.get(slot, NUMBER));
+      return new SentChange(appendId, host, table.get(slot, SINCE));
+    }
+
+    @Override
+    public long changingWordAt(NodeId host) {
+      appendId = appendId != 0 ? appendId : appendIds.take();
+      attempted = true;
+      begin(CHANGING_WORD, 0, appendId, host.value(), System.nanoTime());
+      return appendId;
+    }
+
+    @Override
+    public void onWordChanged(long old) {
+      if (slot != null) {
+        table.set(slot, OLD_WORD, old);
+        enter(CHANGED_WORD);
+      }
+    }
+
+    @Override
+    public OptionalLong changedWord() {
+      return slot != null && slot != RecordTable.MISSING && state == CHANGED_WORD
+          ? OptionalLong.of(table.get(slot, OLD_WORD))
+          : OptionalLong.empty();
+    }
+
+    @Override
+    public Runnable keepRecord() {
+      Integer kept = slot;
+      slot = null;
+      return kept == null ? () -> {} : () -> table.remove(kept);
     }
 
     @Override

@@ -1,18 +1,21 @@
 package io.regionfs.store;
 
 import io.regionfs.data.AppendQuery;
+import io.regionfs.data.WordCall;
+import io.regionfs.model.AppendIds;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.UnknownAppendException;
 import io.regionfs.proto.EarlierAppends;
 import io.regionfs.restart.AppendRecords;
 import io.regionfs.store.slots.RegionSlot;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes each append to a region once, with {@link AppendRecords}. The callers have the turn to
- * append.
+ * Makes each append to a region once, with {@link AppendRecords}, and each change of a word. The
+ * callers that append have the turn.
  */
 public final class AppendLog {
   /** Records nothing. */
@@ -57,6 +60,46 @@ public final class AppendLog {
       records.failed(id, inode, slot.size());
       throw e;
     }
+  }
+
+  /** Changes a word that {@link #findWordChange} has not found. Returns the old word. */
+  public long changeWord(LentRegion region, WordCall call) {
+    AppendRecords kept = records;
+    if (kept == null || call.id() == 0) {
+      return region.changes().changeWord(call, LentWords.Journal.NONE);
+    }
+    InodeId inode = region.inode();
+    kept.enter(call.id());
+    try {
+      return region.changes().changeWord(call, new WordJournal(kept, inode, call));
+    } finally {
+      kept.leaveWordChange(call.id(), inode);
+    }
+  }
+
+  private record WordJournal(AppendRecords records, InodeId inode, WordCall call)
+      implements LentWords.Journal {
+    @Override
+    public void onBegun(long before, boolean isAlone) {
+      long after = call.resultOf(before).current();
+      records.beginWordChange(call.id(), inode, isAlone ? call.offset() : -1, before, after);
+    }
+
+    @Override
+    public void onMade(long old) {
+      records.onWordChanged(call.id(), inode, old);
+    }
+  }
+
+  /** As {@link io.regionfs.data.Regions#findWordChange}, for any attempt. */
+  public OptionalLong findWordChange(InodeId inode, AppendQuery query, long now) {
+    OptionalLong old =
+        records == null ? OptionalLong.empty() : records.findWordChange(query.id(), inode);
+    long reach = records != null && AppendIds.hasLane(query.id()) ? reachOfRecords(query) : -1;
+    if (old.isEmpty() && !query.isWithin(reach, now)) {
+      throw AppendRecords.unknownWordChange(inode);
+    }
+    return old;
   }
 
   /** As {@link io.regionfs.data.Region#findAppend}. */

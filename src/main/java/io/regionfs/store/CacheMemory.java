@@ -62,7 +62,8 @@ final class CacheMemory implements AutoCloseable {
             new Allowances(host.environment()),
             host.atomics(),
             host.loopback(),
-            host.leftMappings());
+            host.leftMappings(),
+            host.watches());
   }
 
   boolean has(LentRegion region) {

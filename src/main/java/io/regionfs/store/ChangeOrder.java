@@ -2,9 +2,9 @@ package io.regionfs.store;
 
 import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.Extension;
+import io.regionfs.data.WordCall;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.NodeId;
-import io.regionfs.proto.ChangeWord;
 import java.time.Instant;
 
 /**
@@ -28,7 +28,7 @@ public interface ChangeOrder {
 
   void setModified(Instant mtime);
 
-  long changeWord(ChangeWord ask);
+  long changeWord(WordCall call, LentWords.Journal journal);
 
   /**
    * Whether no other host can have become the primary, and no change is running whose caller may

@@ -1,12 +1,15 @@
 package io.regionfs.store;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.AppendQuery;
 import io.regionfs.data.ByteCounts;
 import io.regionfs.data.Cards;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.data.Slot;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.words.WordWatches;
 import io.regionfs.meta.AllowanceService;
 import io.regionfs.model.BoundedMap;
 import io.regionfs.model.Errno;
@@ -43,6 +46,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -212,7 +216,8 @@ public final class LentMemory implements Regions {
               new Allowances(environment),
               fabric.limits().atomics(),
               loopback,
-              new LingeringMappings(environment));
+              new LingeringMappings(environment),
+              new WordWatches(environment));
       SpareRegions spare = new SpareRegions(options, fabric, host);
       LentMemory memory = new LentMemory(directory, slots, host, spare, fabric, buffers);
       memory.recover(options.files());
@@ -320,7 +325,25 @@ public final class LentMemory implements Regions {
           LentRegion region = regions.get(inode);
           return region == null ? -1 : region.slot().size();
         });
+    records.recoverWords(this::readRecovered);
     appends = new AppendLog(records);
+  }
+
+  private OptionalLong readRecovered(InodeId inode, long offset) {
+    try {
+      return OptionalLong.of(find(inode).words().load(WordCall.load(offset)));
+    } catch (FsException e) {
+      return OptionalLong.empty();
+    }
+  }
+
+  @Override
+  public OptionalLong findWordChange(InodeId inode, NodeId host, AppendQuery query) {
+    return appends.findWordChange(inode, query, environment.nanos());
+  }
+
+  public WordWatches wordWatches() {
+    return host.watches();
   }
 
   public AppendLog appends() {
@@ -946,6 +969,7 @@ public final class LentMemory implements Regions {
     hugePages.close();
     host.allowances().close();
     host.leftMappings().close();
+    host.watches().close();
     regions.values().forEach(LentRegion::leave);
     held.close();
     spare.close();

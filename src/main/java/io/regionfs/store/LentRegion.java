@@ -91,7 +91,7 @@ public final class LentRegion {
     this.lentSlot = new LentSlot(slot, lock, host);
     this.overwrites = new LocalPageWriter(slot, memory, lock, lentSlot);
     this.shape = new RegionShape(slot, memory, lock, lentSlot);
-    this.words = new LentWords(slot, memory, lock, lentSlot, host);
+    this.words = new LentWords(this, memory, lock);
     this.kernelUse = new PassthroughTracker(slot, memory, lock, lentSlot, shape, environment);
     this.role = new RegionRole(slot, memory, lock, lentSlot);
   }
@@ -177,7 +177,7 @@ public final class LentRegion {
     return shape;
   }
 
-  /** Atomic changes of single words. */
+  /** Atomic operations on single words. */
   public LentWords words() {
     return words;
   }

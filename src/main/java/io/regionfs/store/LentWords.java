@@ -1,9 +1,13 @@
 package io.regionfs.store;
 
+import io.regionfs.data.WordCall;
+import io.regionfs.data.WordChange;
+import io.regionfs.data.words.WordWatches;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
+import io.regionfs.model.NodeId;
 import io.regionfs.posix.Memory;
-import io.regionfs.proto.ChangeWord;
+import io.regionfs.posix.memory.MappedMemory;
 import io.regionfs.store.keys.ExposedRange;
 import io.regionfs.store.keys.KeyRequest;
 import io.regionfs.store.keys.MappedChunk;
@@ -11,107 +15,245 @@ import io.regionfs.store.keys.Wanted;
 import io.regionfs.store.slots.CompareAndSwap;
 import io.regionfs.store.slots.RegionSlot;
 import io.regionfs.verbs.Atomics;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.function.LongUnaryOperator;
 
 /**
- * Changes words of a region atomically, for hosts whose device cannot do it or must not. Other
- * hosts may change the same words with their device. So the home uses its processor only if the
- * atomics of the device agree with it.
+ * Reads and changes words of a region atomically: for mounts, and for programs whose device cannot
+ * do it or must not. Other hosts may change the same words with their device. So the home uses its
+ * processor only if the atomics of the device agree with it.
+ *
+ * <p>A word beyond the end fails with ENXIO.
  */
 public final class LentWords {
+  /** Hears how far one change has come, so that the next process knows. Must not wait. */
+  public interface Journal {
+    Journal NONE = new Journal() {};
+
+    /**
+     * @param isAlone whether nothing but this process can change the word, so that the word itself
+     *     shows after a crash whether the change was made
+     */
+    default void onBegun(long before, boolean isAlone) {}
+
+    default void onMade(long old) {}
+  }
+
   private final RegionSlot slot;
   private final RegionMemory memory;
   private final RegionLock lock;
   private final LentSlot lentSlot;
+  private final RegionChanges changes;
   private final RegionContext host;
 
-  LentWords(
-      RegionSlot slot,
-      RegionMemory memory,
-      RegionLock lock,
-      LentSlot lentSlot,
-      RegionContext host) {
-    this.slot = slot;
+  LentWords(LentRegion region, RegionMemory memory, RegionLock lock) {
+    this.slot = region.slot();
     this.memory = memory;
     this.lock = lock;
-    this.lentSlot = lentSlot;
-    this.host = host;
+    this.lentSlot = region.lentSlot();
+    this.changes = region.changes();
+    this.host = region.context();
+  }
+
+  /** Whether the call would need no memory, no backup, no device and no lock that is taken. */
+  public boolean canUseAtOnce(WordCall call) {
+    if (changes.order() != null || lock.isWantedExclusively() || !lock.sharedIfAlive()) {
+      return false;
+    }
+    try {
+      return memory.isLoaded()
+          && (call.change() == null || (host.atomics() != Atomics.DEVICE && hasMemory(call)));
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  private boolean hasMemory(WordCall call) {
+    return call.end() <= slot.size() && memory.extents().contains(call.offset(), call.end());
+  }
+
+  /** Reads a word as its primary. A hole stays one. */
+  public long load(WordCall call) {
+    while (true) {
+      changes.requireHome();
+      changes.admitReader(NodeId.NONE);
+      lock.shared();
+      try {
+        long value = read(call);
+        if (changes.mayBeRead()) {
+          return value;
+        }
+      } finally {
+        lock.unlockShared();
+      }
+    }
   }
 
   /**
-   * Returns the old word.
-   *
-   * @throws FsException EINVAL if the offset is not aligned, ENXIO if it is not within the region
+   * The word for a watch. The watch ends if the region shrinks, moves or gets another layout,
+   * because only the waiting host can tell what that means for the file.
    */
-  public long change(ChangeWord ask) {
-    if (ask.getOffset() < 0 || ask.getOffset() % Long.BYTES != 0) {
-      throw new FsException(Errno.EINVAL, "no aligned offset: " + ask.getOffset());
-    }
-    return lentSlot.withAllowance(() -> tryChange(ask));
+  public WordWatches.Word watched(WordCall call, long layoutVersion) {
+    int epoch = slot.epoch();
+    return new WordWatches.Word(
+        lock.inode(), call.offset(), () -> tryRead(call, epoch, layoutVersion));
   }
 
-  private long tryChange(ChangeWord ask) {
-    long offset = ask.getOffset();
-    long end = offset + Long.BYTES;
+  private OptionalLong tryRead(WordCall call, int epoch, long layoutVersion) {
+    if (lock.isWantedExclusively()) {
+      return OptionalLong.empty();
+    }
+    lock.sharedForSlot();
+    try {
+      if (memory.isLoaded() && slot.epoch() == epoch && slot.leastLayout() <= layoutVersion) {
+        long value = read(call);
+        if (changes.mayBeRead()) {
+          return OptionalLong.of(value);
+        }
+      }
+      throw new FsException(Errno.EAGAIN, "the region has changed");
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  private long read(WordCall call) {
+    if (hasMemory(call)) {
+      return at(call, Memory::getLongVolatile);
+    }
+    PassthroughMode direct = lentSlot.direct();
+    if (direct != null) {
+      return isZeroInFile(direct, call) ? 0 : at(call, Memory::getLongVolatile);
+    }
+    long bytes = slot.size() - call.offset();
+    if (bytes < Long.BYTES && !call.mayBeHole()) {
+      throw beyondEnd(call);
+    }
+    if (bytes <= 0 || !memory.extents().contains(call.offset(), call.offset() + 1)) {
+      return 0;
+    }
+    long within = bytes >= Long.BYTES ? -1 : (1L << (bytes * Byte.SIZE)) - 1; // little-endian
+    return at(call, Memory::getLongVolatile) & within;
+  }
+
+  /** The kernel may have given the page memory. If it has not, touching the page would. */
+  private static boolean isZeroInFile(PassthroughMode direct, WordCall call) {
+    long copy = Memory.allocate(Long.BYTES);
+    try {
+      if (direct.file().read(call.offset(), Long.BYTES, copy) < Long.BYTES) {
+        throw beyondEnd(call);
+      }
+      return Memory.getLong(copy) == 0;
+    } finally {
+      Memory.free(copy);
+    }
+  }
+
+  private static FsException beyondEnd(WordCall call) {
+    return new FsException(Errno.ENXIO, "the region ends before " + call.end());
+  }
+
+  /** Passes on the address of a word that has memory. */
+  private long at(WordCall call, LongUnaryOperator use) {
+    MappedChunk piece = memory.use(MappedChunk.indexOf(call.offset()));
+    try {
+      long address = piece.addressOf(call.offset());
+      if (lentSlot.isDirect() && !MappedMemory.isPresent(address)) {
+        throw MemoryBytes.missingPage(call.change() == null ? Errno.EIO : Errno.ENOSPC);
+      }
+      return use.applyAsLong(address);
+    } finally {
+      piece.release();
+    }
+  }
+
+  /** Makes the call's change at this host only. Returns the old word. */
+  public long change(WordCall call, Journal journal) {
+    if (host.atomics() != Atomics.DEVICE) {
+      lock.sharedToWrite();
+      try {
+        if (hasMemory(call)) {
+          return changeHere(call, journal);
+        }
+      } finally {
+        lock.unlockShared();
+      }
+    }
+    return lentSlot.withAllowance(() -> allocateAndChange(call, journal));
+  }
+
+  private long allocateAndChange(WordCall call, Journal journal) {
     lock.exclusiveToWrite();
     try {
       PassthroughMode direct = lentSlot.direct();
-      long size = direct != null ? direct.prepare(offset, end, true) : slot.size();
-      if (end > size) {
-        throw new FsException(Errno.ENXIO, "the region ends before " + end);
+      long size = direct != null ? direct.prepare(call.offset(), call.end(), true) : slot.size();
+      if (call.end() > size) {
+        throw beyondEnd(call);
       }
       if (direct == null) {
-        memory.allocate(offset, end);
+        memory.allocate(call.offset(), call.end());
       }
-      try {
-        return host.atomics() == Atomics.DEVICE ? changeByDevice(ask, size) : changeHere(ask);
-      } finally {
-        lentSlot.touch(offset, end);
-      }
+      return host.atomics() == Atomics.DEVICE
+          ? changeByDevice(call, size, journal)
+          : changeHere(call, journal);
     } finally {
       lock.unlockExclusive();
     }
   }
 
-  private long changeHere(ChangeWord ask) {
-    MappedChunk piece = memory.use(MappedChunk.indexOf(ask.getOffset()));
-    try {
-      long word = piece.addressOf(ask.getOffset());
-      if (ask.getAdd()) {
-        return Memory.getAndAddLong(word, ask.getValue());
-      }
-      return Memory.compareAndExchangeLong(word, ask.getExpected(), ask.getValue());
-    } finally {
-      piece.release();
+  private long changeHere(WordCall call, Journal journal) {
+    WordChange change = Objects.requireNonNull(call.change());
+    boolean isAlone = !lentSlot.isDirect() && memory.exposureCount() == 0;
+    long old = at(call, address -> applyAt(address, change, isAlone, journal));
+    if (change.writes(old)) {
+      lentSlot.touch(call.offset(), call.end());
     }
+    return old;
   }
 
-  private long changeByDevice(ChangeWord ask, long size) {
-    long offset = ask.getOffset();
-    KeyRequest request = new KeyRequest(offset, offset + Long.BYTES, Wanted.WRITE);
+  /** One at a time, so that a crash leaves at most one change of a word in doubt. */
+  private synchronized long applyAt(
+      long address, WordChange change, boolean isAlone, Journal journal) {
+    journal.onBegun(Memory.getLongVolatile(address), isAlone);
+    long old = change.applyAt(address);
+    journal.onMade(old);
+    return old;
+  }
+
+  private long changeByDevice(WordCall call, long size, Journal journal) {
+    WordChange change = Objects.requireNonNull(call.change());
+    KeyRequest request = new KeyRequest(call.offset(), call.end(), Wanted.WRITE);
     LentRegion.Exposed exposed =
         new KeyGrant(memory, slot, host.exposures(), request, size).answer(true);
-    MappedChunk piece = memory.use(MappedChunk.indexOf(offset));
+    boolean mayBeWritten = true;
     try {
       ExposedRange range = exposed.exposures().get(0);
-      return changeByDevice(
-          ask,
-          new CompareAndSwap.Word(
-              piece.addressOf(offset),
-              range.remoteAddress() + offset - range.offset(),
-              range.remoteKey()));
+      long remote = range.remoteAddress() + call.offset() - range.offset();
+      long old =
+          at(
+              call,
+              address ->
+                  exchange(
+                      new CompareAndSwap.Word(address, remote, range.remoteKey()),
+                      change,
+                      journal));
+      mayBeWritten = change.writes(old);
+      return old;
     } finally {
-      piece.release();
       host.exposures().endLoan(exposed.loan());
+      if (mayBeWritten) {
+        lentSlot.touch(call.offset(), call.end());
+      }
     }
   }
 
-  private long changeByDevice(ChangeWord ask, CompareAndSwap.Word word) {
-    if (!ask.getAdd()) {
-      return host.loopback().exchange(word, ask.getExpected(), ask.getValue());
-    }
+  private long exchange(CompareAndSwap.Word word, WordChange change, Journal journal) {
     while (true) {
       long old = Memory.getLongVolatile(word.address());
-      if (host.loopback().exchange(word, old, old + ask.getValue()) == old) {
+      journal.onBegun(old, false);
+      if (!change.writes(old) || host.loopback().exchange(word, old, change.resultOf(old)) == old) {
+        journal.onMade(old);
         return old;
       }
     }

@@ -15,6 +15,9 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.WordWatch;
+import io.regionfs.data.words.WordWatches;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -191,6 +194,33 @@ public final class LocalRegion implements Region {
   public long findAppend(AppendQuery query) {
     region.changes().requireHome();
     return fenced(() -> appends.find(region, query));
+  }
+
+  @Override
+  public WordCall.Result useWord(WordCall call) {
+    if (call.change() == null) {
+      counts.read(Long.BYTES);
+      return call.resultOf(fenced(() -> region.words().load(call)));
+    }
+    long old = allocating(() -> appends.changeWord(region, call));
+    counts.written(Long.BYTES);
+    return call.resultOf(old);
+  }
+
+  @Override
+  public WordCall.Result tryLoadWord(WordCall load) {
+    return useWord(load);
+  }
+
+  @Override
+  public WordWatch watchWord(WordCall load, WordWatch.Listener listener) {
+    WordWatches.Word word = region.words().watched(load, layoutVersion);
+    long value = useWord(load).current();
+    return new WordWatch(
+        value,
+        load.until().isMetBy(value)
+            ? () -> {}
+            : region.context().watches().add(word, load.until(), listener));
   }
 
   @Override

@@ -104,7 +104,7 @@ public final class MemoryBytes {
         });
   }
 
-  private static FsException missingPage(Errno errno) {
+  static FsException missingPage(Errno errno) {
     return new FsException(
         errno, "a page of the file was freed through a mapping, and the home has no memory left");
   }

@@ -3,11 +3,12 @@ package io.regionfs.store;
 import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.Extension;
 import io.regionfs.data.PageRuns;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.words.WordWatches;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
-import io.regionfs.proto.ChangeWord;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
@@ -231,8 +232,13 @@ public final class RegionChanges {
     }
   }
 
-  public long changeWord(ChangeWord ask) {
+  /** Returns the old word, and wakes those who wait for the new one. */
+  long changeWord(WordCall call, LentWords.Journal journal) {
+    WordWatches watches = region.context().watches();
+    long mark = watches.mark();
     ChangeOrder at = order;
-    return at == null ? region.words().change(ask) : at.changeWord(ask);
+    long old = at == null ? region.words().change(call, journal) : at.changeWord(call, journal);
+    watches.onChanged(region.inode(), call.offset(), call.resultOf(old).current(), mark);
+    return old;
   }
 }

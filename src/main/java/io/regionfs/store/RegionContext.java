@@ -1,5 +1,6 @@
 package io.regionfs.store;
 
+import io.regionfs.data.words.WordWatches;
 import io.regionfs.store.files.BackingFiles;
 import io.regionfs.store.files.Budget;
 import io.regionfs.store.keys.Exposures;
@@ -25,7 +26,8 @@ public record RegionContext(
     Allowances allowances,
     Atomics atomics,
     LoopbackAtomics loopback,
-    LingeringMappings leftMappings) {
+    LingeringMappings leftMappings,
+    WordWatches watches) {
   /** For regions that count for no quota. */
   RegionContext withoutQuotas() {
     return new RegionContext(
@@ -37,6 +39,7 @@ public record RegionContext(
         new Allowances(environment),
         atomics,
         loopback,
-        leftMappings);
+        leftMappings,
+        watches);
   }
 }

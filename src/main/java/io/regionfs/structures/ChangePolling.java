@@ -20,9 +20,18 @@ public final class ChangePolling {
     this.limit = TimeUnit.NANOSECONDS.convert(timeout);
   }
 
+  public long nanosWaited() {
+    return System.nanoTime() - start;
+  }
+
+  /** Not positive if the time is over. */
+  public long nanosLeft() {
+    return Math.max(0, limit) - nanosWaited();
+  }
+
   /** Pauses, or returns false if the time is over. */
   public boolean pause() throws InterruptedException {
-    long waited = System.nanoTime() - start;
+    long waited = nanosWaited();
     if (waited >= limit) {
       return false;
     }

@@ -89,6 +89,31 @@ public final class HomeClient {
     }
   }
 
+  /**
+   * As {@link #tryAsk}, for a call that is harmless when late. It makes no connection, and keeps
+   * its deadline. An interrupt stays pending.
+   */
+  public @Nullable Reply tryAskAtOnce(NodeId home, HomeCall call, Duration deadline) {
+    return homes.isConnectedTo(home)
+        ? tryUnnumbered(home, call, (link, ask) -> link.call(ask, deadline, () -> false, null))
+        : null;
+  }
+
+  /** As {@link #tryAsk}, for a call that waits at the home, outside of the window. */
+  public @Nullable Reply tryPoll(NodeId home, HomeCall call, Duration deadline) {
+    return tryUnnumbered(home, call, (link, ask) -> link.poll(ask, deadline));
+  }
+
+  private interface Sender {
+    Reply send(HomeConnection link, Request request) throws RpcException, InterruptedException;
+  }
+
+  private @Nullable Reply tryUnnumbered(NodeId home, HomeCall call, Sender sender) {
+    Request request = Request.newBuilder().setNode(self.value()).setHome(call).build();
+    List<Reply> reply = new ArrayList<>(1);
+    return homes.tryOnce(home, link -> reply.add(sender.send(link, request))) ? reply.get(0) : null;
+  }
+
   /** Calls a home once, if it can be reached. Returns whether it has carried out the call. */
   @CanIgnoreReturnValue
   public boolean tell(NodeId home, HomeCall call) {
@@ -121,15 +146,18 @@ public final class HomeClient {
 
   private Reply reply(NodeId home, HomeCall call, Duration deadline, boolean againIsAnAnswer) {
     NumberedCall numbered = new NumberedCall(home, call, deadline, againIsAnAnswer);
+    boolean changesWord = call.hasChangeWord() || call.getUseWord().hasChange();
     try {
       Reply reply = homes.untilDone(home, numbered);
-      if (call.hasChangeWord()) {
+      if (changesWord) {
         granted(reply);
       }
       return reply;
     } catch (FsException e) {
       // After EIO, an operation is repeated at the next home. That recognises only appends.
-      if (numbered.unanswered && e.errno() == Errno.EIO && call.hasChangeWord()) {
+      // But a home looks for the id of a change in its records before it refuses the call.
+      boolean isDenied = call.getUseWord().getId() != 0 && e instanceof NotPrimaryException;
+      if (numbered.unanswered && e.errno() == Errno.EIO && changesWord && !isDenied) {
         throw new FsException(
             Errno.ECONNRESET,
             "the home has not answered an atomic operation, which may have taken effect or not",

@@ -33,6 +33,7 @@ public final class HomeConnection {
 
   private final Connection connection;
   private final RpcClient client;
+  private final RpcClient polls;
   private final KnownRound round;
   private final Window calls;
   private final Window transfers;
@@ -45,12 +46,15 @@ public final class HomeConnection {
   }
 
   /**
+   * @param polls for {@link #poll}. On the first client, a waiting poll would receive the replies
+   *     of other threads, which costs each of them a switch
    * @param hosts as for {@link SpareClients}
    */
   HomeConnection(
       Environment environment,
       Connection connection,
       RpcClient client,
+      RpcClient polls,
       List<RpcClient> spares,
       int hosts,
       Patience patience) {
@@ -64,6 +68,7 @@ public final class HomeConnection {
             hosts);
     this.connection = connection;
     this.client = client;
+    this.polls = polls;
     this.round = new KnownRound(environment);
     this.calls = new Window(environment, CALL_PLACES);
     this.transfers = new Window(environment, TRANSFER_PLACES);
@@ -155,6 +160,11 @@ public final class HomeConnection {
     }
   }
 
+  /** Makes a call that changes nothing and waits at the home. It takes no place in the window. */
+  Reply poll(Request request, Duration deadline) throws RpcException, InterruptedException {
+    return polls.call(request, deadline, () -> !connection.isOpen());
+  }
+
   private void requireStillAllowed() throws RpcException {
     if (!connection.isOpen()) {
       throw new RpcException(RpcException.Outcome.NOT_SENT, "the connection has ended");
@@ -192,6 +202,7 @@ public final class HomeConnection {
     return switch (call.getCallCase()) {
       case ATTACH, STAT, SEEK, DESCRIBE, READ_FILES, READ_WORDS, EXPOSE, RETURN_LOAN, CACHE, LOAD ->
           true;
+      case USE_WORD -> !call.getUseWord().hasChange();
       default -> false;
     };
   }

@@ -58,6 +58,10 @@ final class HomeConnector implements AutoCloseable {
   @GuardedBy("lock")
   private List<RpcClient> spares = List.of();
 
+  /** Null: polls use the first client. It connects at the first poll. */
+  @GuardedBy("lock")
+  private @Nullable RpcClient polls;
+
   @GuardedBy("lock")
   private @Nullable InetSocketAddress clientAddress;
 
@@ -96,6 +100,11 @@ final class HomeConnector implements AutoCloseable {
     this.transport = transport;
     this.options = options;
     this.patience = new Patience(environment, options);
+  }
+
+  boolean isConnected() {
+    HomeConnection link = current;
+    return link != null && link.connection().isOpen();
   }
 
   /** Returns the open connection, or makes one. The exception says why that failed. */
@@ -149,7 +158,11 @@ final class HomeConnector implements AutoCloseable {
       }
       calls = transport.clientOf(home, node.rpc(), false);
       client = calls;
-      spares.forEach(RpcClient::close);
+      closeFurtherClients();
+      polls =
+          fabric.lockedMemory().allowsSpareConnections()
+              ? transport.clientOf(home, node.rpc(), false)
+              : null;
       spares =
           Stream.generate(() -> transport.clientOf(home, node.rpc(), false))
               .limit(
@@ -174,6 +187,7 @@ final class HomeConnector implements AutoCloseable {
               environment,
               withLanes(node, route, connection, ticketed),
               ticketed,
+              polls != null ? polls : ticketed,
               ticketed.equals(calls)
                   ? spares
                   : spares.stream().map(spare -> withTicket(spare, connection)).toList(),
@@ -186,6 +200,14 @@ final class HomeConnector implements AutoCloseable {
       if (!proven) {
         connection.close();
       }
+    }
+  }
+
+  @GuardedBy("lock")
+  private void closeFurtherClients() {
+    spares.forEach(RpcClient::close);
+    if (polls != null) {
+      polls.close();
     }
   }
 
@@ -254,7 +276,7 @@ final class HomeConnector implements AutoCloseable {
     lock.lock();
     try {
       closed = true;
-      spares.forEach(RpcClient::close);
+      closeFurtherClients();
       HomeConnection link = current;
       if (link != null) {
         link.connection().close();

@@ -262,6 +262,10 @@ public final class Homes implements AutoCloseable {
     }
   }
 
+  boolean isConnectedTo(NodeId home) {
+    return peer(home).isConnected();
+  }
+
   private HomeConnector peer(NodeId home) {
     HomeConnector peer = peers.get(home);
     return peer != null

@@ -9,6 +9,8 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.Seniority;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.WordWatch;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -22,6 +24,7 @@ import java.time.Instant;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -344,6 +347,70 @@ public final class LayoutRegion implements Region {
             region.findAppend(
                 new AppendQuery(
                     append.id(), append.since(), append.mayBeElsewhere(view.layout), true)));
+  }
+
+  @Override
+  public WordCall.Result useWord(WordCall call) {
+    if (call.change() == null) {
+      return follow(region -> region.useWord(call));
+    }
+    RequestProgress progress = RequestProgress.of(RequestProgress.Change.WORD);
+    OptionalLong made = findWordChange(progress.earlierWordChange());
+    WordCall.Result result =
+        made.isPresent() ? call.resultOf(made.getAsLong()) : changeWord(call, progress);
+    progress.onWordChanged(result.old());
+    return result;
+  }
+
+  private OptionalLong findWordChange(RequestProgress.@Nullable SentChange sent) {
+    if (sent == null) {
+      return OptionalLong.empty();
+    }
+    AppendQuery query = new AppendQuery(sent.id(), sent.since(), false, true);
+    return regions.at(sent.host()).findWordChange(inode, sent.host(), query);
+  }
+
+  /** An attempt is repeated only if its host has not made the change. */
+  private WordCall.Result changeWord(WordCall call, RequestProgress progress) {
+    long own = progress.change() == null ? regions.appendIds().take() : 0;
+    try {
+      return follow(
+          call.offset(),
+          Long.BYTES,
+          region -> {
+            View now = view;
+            if (!now.region.equals(region)) {
+              throw new FsException(Errno.EAGAIN, "another thread has found a new layout");
+            }
+            long given = progress.changingWordAt(primaryIn(now.layout, call.offset()));
+            return region.useWord(call.withId(given != 0 ? given : own));
+          });
+    } finally {
+      regions.appendIds().giveBack(own);
+    }
+  }
+
+  @Override
+  public WordCall.@Nullable Result tryLoadWord(WordCall load) {
+    try {
+      return view.region.tryLoadWord(load);
+    } catch (FsException e) {
+      return null; // watchWord finds the cure, or fails in the same way
+    }
+  }
+
+  @Override
+  public WordWatch watchWord(WordCall load, WordWatch.Listener listener) {
+    return follow(region -> region.watchWord(load, listener));
+  }
+
+  @Override
+  public NodeId primaryAt(long offset) {
+    return primaryIn(view.layout, offset);
+  }
+
+  private static NodeId primaryIn(Layout layout, long offset) {
+    return layout.part(layout.partAt(offset)).primary();
   }
 
   @Override

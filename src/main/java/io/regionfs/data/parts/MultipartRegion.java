@@ -12,6 +12,8 @@ import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
 import io.regionfs.data.RegionCopy;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.WordWatch;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -266,6 +268,46 @@ public final class MultipartRegion implements Region {
   @Override
   public long findAppend(AppendQuery query) {
     return parts.ask(FIRST, region -> region.findAppend(query));
+  }
+
+  /** The first part knows the size. For a word of another part, it is asked. */
+  @Override
+  public WordCall.Result useWord(WordCall call) {
+    int index = parts.layout().partAt(call.offset());
+    if (index == FIRST) {
+      return parts.ask(FIRST, part -> part.useWord(call));
+    }
+    requireWithinFile(call);
+    if (call.change() != null) {
+      parts.change(index, part -> part.extend(call.end())); // the word may lie in a hole
+      return parts.ask(index, part -> part.useWord(call.inFurtherPart()));
+    }
+    WordCall.Result result = parts.ask(index, part -> part.useWord(call.inFurtherPart()));
+    requireWithinFile(call); // a truncation makes the word look like a hole
+    return result;
+  }
+
+  @Override
+  public WordWatch watchWord(WordCall load, WordWatch.Listener listener) {
+    int index = parts.layout().partAt(load.offset());
+    if (index == FIRST) {
+      return parts.ask(FIRST, part -> part.watchWord(load, listener));
+    }
+    requireWithinFile(load);
+    WordWatch watch = parts.ask(index, part -> part.watchWord(load.inFurtherPart(), listener));
+    try {
+      requireWithinFile(load);
+      return watch;
+    } catch (RuntimeException e) {
+      watch.cancel().run();
+      throw e;
+    }
+  }
+
+  private void requireWithinFile(WordCall call) {
+    if (call.end() > parts.size(FIRST)) {
+      throw new FsException(Errno.ENXIO, "the file ends before " + call.end());
+    }
   }
 
   @Override

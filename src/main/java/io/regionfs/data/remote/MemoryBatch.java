@@ -2,11 +2,12 @@ package io.regionfs.data.remote;
 
 import io.regionfs.data.Cards;
 import io.regionfs.data.Slot;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.WordChange;
 import io.regionfs.data.homes.HomeConnection;
 import io.regionfs.data.homes.Pace;
 import io.regionfs.data.remote.ExposureMap.Entry;
 import io.regionfs.posix.Memory;
-import io.regionfs.proto.ChangeWord;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.TransferException;
 import java.time.Duration;
@@ -204,11 +205,12 @@ public final class MemoryBatch {
   }
 
   /** An atomic operation as a call. */
-  ChangeWord change(int operation) {
-    ChangeWord.Builder change = ChangeWord.newBuilder().setOffset(offsets[operation]);
-    return kinds[operation] == Kind.ADD
-        ? change.setAdd(true).setValue(operands[operation]).build()
-        : change.setValue(values[operation]).setExpected(operands[operation]).build();
+  WordCall change(int operation) {
+    return WordCall.change(
+        offsets[operation],
+        kinds[operation] == Kind.ADD
+            ? WordChange.add(operands[operation])
+            : WordChange.compareAndSwap(operands[operation], values[operation]));
   }
 
   void old(int operation, long value) {

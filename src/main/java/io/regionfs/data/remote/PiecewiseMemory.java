@@ -4,7 +4,6 @@ import io.regionfs.data.ChangedBytes;
 import io.regionfs.data.MappedBuffer;
 import io.regionfs.data.parts.LayoutRegion;
 import io.regionfs.data.parts.MultipartRegion;
-import io.regionfs.data.parts.Parts;
 
 /**
  * Carries out a {@link MemoryBatch} on a file of several parts. The operations go to their parts
@@ -28,7 +27,7 @@ record PiecewiseMemory(LayoutRegion file) {
     MappedBuffer bytes = MappedBuffer.lent(batch.address(operation), length, batch.key(operation));
     RemoteMemory.requireWithin(end, region.sizeFor(end).bytes());
     if (batch.isAtomic(operation)) {
-      batch.old(operation, changeWord(region, batch, operation));
+      batch.old(operation, region.useWord(batch.change(operation)).old());
     } else if (batch.changes(operation)) {
       region.overwrite(offset, bytes, 0, ChangedBytes.whole(length));
       RemoteMemory.requireWithin(end, region.sizeFor(end).bytes()); // it may have shrunk
@@ -39,21 +38,5 @@ record PiecewiseMemory(LayoutRegion file) {
           bytes,
           (address, count) -> RemoteMemory.requireWithin(end, offset + count));
     }
-  }
-
-  private static long changeWord(MultipartRegion region, MemoryBatch batch, int operation) {
-    long end = batch.end(operation);
-    RemoteMemory.requireWithin(end, region.parts().size(Parts.FIRST));
-    int index = region.parts().layout().partAt(batch.offset(operation));
-    return region
-        .parts()
-        .ask(
-            index,
-            part -> {
-              if (index != Parts.FIRST) {
-                part.extend(end); // the word may lie in a hole at the part's end
-              }
-              return ((RemoteRegion) part).changeWord(batch.change(operation));
-            });
   }
 }

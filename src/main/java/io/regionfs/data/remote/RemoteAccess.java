@@ -4,6 +4,8 @@ import io.regionfs.data.homes.HomeClient;
 import io.regionfs.data.homes.Homes;
 import io.regionfs.model.NodeId;
 import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,16 +19,21 @@ record RemoteAccess(
     HomeClient caller,
     ScratchPool<Workspace> workspaces,
     @Nullable WriteLeases leases,
-    @Nullable Duration giveUpAfter) {
+    @Nullable Duration giveUpAfter,
+    Map<NodeId, RemoteWords> words) {
   static RemoteAccess to(
       Homes homes, ScratchPool<Workspace> workspaces, @Nullable WriteLeases leases) {
     NodeId self = leases == null ? NodeId.NONE : leases.self();
     return new RemoteAccess(
-        homes, new HomeClient(homes, self), workspaces, leases, homes.options().giveUpAfter());
+        homes, new HomeClient(homes, self), workspaces, leases, homes.options().giveUpAfter(), new ConcurrentHashMap<>());
   }
 
   /** The same, for operations that fail with ETIMEDOUT after some time without success. */
   RemoteAccess givingUpAfter(Duration time) {
-    return new RemoteAccess(homes, caller, workspaces, leases, time);
+    return new RemoteAccess(homes, caller, workspaces, leases, time, words);
+  }
+
+  RemoteWords wordsAt(NodeId home) {
+    return words.computeIfAbsent(home, id -> new RemoteWords(homes.environment(), caller, id));
   }
 }

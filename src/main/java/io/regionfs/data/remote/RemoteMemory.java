@@ -4,6 +4,7 @@ import io.regionfs.data.Cards;
 import io.regionfs.data.MappedBuffer.Local;
 import io.regionfs.data.Region;
 import io.regionfs.data.Slot;
+import io.regionfs.data.WordCall;
 import io.regionfs.data.homes.HomeConnection;
 import io.regionfs.data.homes.Homes;
 import io.regionfs.data.homes.KnownRound;
@@ -11,6 +12,8 @@ import io.regionfs.data.homes.Pace;
 import io.regionfs.data.parts.LayoutRegion;
 import io.regionfs.data.parts.MultipartRegion;
 import io.regionfs.data.parts.Parts;
+import io.regionfs.data.words.WordWaits;
+import io.regionfs.meta.VersionGate;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -20,6 +23,10 @@ import io.regionfs.verbs.TransferException;
 import io.regionfs.verbs.TransferException.Reason;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -76,6 +83,9 @@ public final class RemoteMemory implements AutoCloseable {
   private final LayoutRegion file;
   private final Homes homes;
   private final ScratchPool<MemoryBatch> batches;
+  private final WordWaits waits;
+  private final Set<WordWaits.Wait> ownWaits = ConcurrentHashMap.newKeySet();
+  private volatile boolean closed;
 
   /** The deadline for fewer bytes than 2 to the power of the index. */
   private final Duration[] deadlines = new Duration[DEADLINES];
@@ -84,7 +94,8 @@ public final class RemoteMemory implements AutoCloseable {
   private volatile long stampedMillis;
 
   /** {@link #close} closes the file, whose parts are all at other hosts. */
-  RemoteMemory(InodeId inode, LayoutRegion file, Homes homes, ScratchPool<MemoryBatch> batches) {
+  RemoteMemory(InodeId inode, LayoutRegion file, Homes homes, ScratchPool<MemoryBatch> batches, WordWaits waits) {
+    this.waits = waits;
     this.inode = inode;
     this.file = file;
     this.homes = homes;
@@ -228,7 +239,7 @@ public final class RemoteMemory implements AutoCloseable {
     long end = batch.end(i);
     Local local = new Local(batch.address(i), batch.key(i));
     if (batch.isAtomic(i)) {
-      batch.old(i, remote.changeWord(batch.change(i)));
+      batch.old(i, remote.useWord(batch.change(i)).old());
     } else if (batch.changes(i)) {
       long unused = sizeFor(transfer, end);
       ForwardedWriter.overwrite(transfer, offset, batch.length(i), local);
@@ -386,7 +397,7 @@ public final class RemoteMemory implements AutoCloseable {
   private static long changeByCall(
       RemoteRegion region, MemoryBatch batch, int operation, boolean afterOthers) {
     try {
-      return region.changeWord(batch.change(operation));
+      return region.useWord(batch.change(operation)).old();
     } catch (FsException e) {
       throw e.errno() == Errno.EIO && afterOthers ? brokenAfterAtomic(e) : e;
     }
@@ -419,6 +430,47 @@ public final class RemoteMemory implements AutoCloseable {
     }
   }
 
+  /** False while a home may be of a release that keeps no waiters. */
+  public boolean canWaitAtHome() {
+    try {
+      homes.metadata().requireVersionFor(VersionGate.WORDS);
+      return true;
+    } catch (FsException e) {
+      if (e.errno() != Errno.EOPNOTSUPP) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /**
+   * Sleeps until the home reports that a word meets a condition. Returns that value, or the last
+   * one that was seen if the time is over. EBADF if this object is closed meanwhile.
+   *
+   * @param seen a value that does not meet the condition
+   */
+  public long await(WordCall load, long seen, long timeoutNanos) throws InterruptedException {
+    WordWaits.Wait wait = waits.begin(inode, file, load, OptionalLong.of(seen), timeoutNanos);
+    ownWaits.add(wait);
+    try {
+      if (closed) {
+        wait.fail(closedFailure());
+      }
+      homes.environment().await(wait.outcome());
+      var unused = wait.outcome().join();
+      return wait.value();
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof FsException failure ? failure : e;
+    } finally {
+      ownWaits.remove(wait);
+      wait.outcome().cancel(false);
+    }
+  }
+
+  private static FsException closedFailure() {
+    return new FsException(Errno.EBADF, "the region was closed");
+  }
+
   public RegionStat stat() {
     return file.stat();
   }
@@ -435,6 +487,8 @@ public final class RemoteMemory implements AutoCloseable {
 
   @Override
   public void close() {
+    closed = true;
+    ownWaits.forEach(wait -> wait.fail(closedFailure()));
     file.close();
   }
 }

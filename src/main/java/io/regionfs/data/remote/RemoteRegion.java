@@ -16,9 +16,12 @@ import io.regionfs.data.Region;
 import io.regionfs.data.Region.Turn;
 import io.regionfs.data.Slot;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.WordWatch;
 import io.regionfs.data.homes.HomeClient;
 import io.regionfs.data.homes.HomeConnection;
 import io.regionfs.data.homes.Homes;
+import io.regionfs.data.words.WordMessages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;
 import io.regionfs.model.FsException;
@@ -28,7 +31,6 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.Attach;
-import io.regionfs.proto.ChangeWord;
 import io.regionfs.proto.CopyFrom;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
@@ -55,6 +57,9 @@ import org.jspecify.annotations.Nullable;
 final class RemoteRegion implements Region {
   /** Up to this length, a hole adds too little to a deadline to be worth a look at the slot. */
   private static final long SHORT_HOLE_BYTES = 64 << 20;
+
+  /** For so long at most, a wait does not notice its deadline or a signal. */
+  private static final Duration SHORT_ATTEMPT = Duration.ofMillis(100);
 
   private final CallTarget target;
   private final NodeId home;
@@ -473,22 +478,41 @@ final class RemoteRegion implements Region {
   }
 
   /**
-   * Has the primary change a word, once. Returns the old word. Like an atomic operation of the
-   * device, it does not yield to an interrupt that is pending.
-   *
-   * @throws FsException ECONNRESET if an interrupt leaves the outcome unknown; it stays pending
+   * Like an atomic operation of the device, a change does not yield to an interrupt that is
+   * pending. If a later one leaves the outcome unknown, it stays pending too.
    */
-  long changeWord(ChangeWord change) {
-    boolean interrupted = Thread.interrupted();
+  @Override
+  public WordCall.Result useWord(WordCall call) {
+    boolean changes = call.change() != null;
+    boolean interrupted = changes && Thread.interrupted();
     try {
-      return untilAnswered(HomeCall.newBuilder().setChangeWord(change)).getOldWord();
+      HomeReply reply = access.wordsAt(home).send(call, this::untilAnswered);
+      return WordMessages.result(call, reply);
     } catch (FsException e) {
-      throw e.errno() == Errno.EINTR ? RemoteMemory.interruptedAtomic(e) : e;
+      throw changes && e.errno() == Errno.EINTR ? RemoteMemory.interruptedAtomic(e) : e;
     } finally {
       if (interrupted) {
         Thread.currentThread().interrupt();
       }
     }
+  }
+
+  @Override
+  public WordCall.@Nullable Result tryLoadWord(WordCall load) {
+    Reply reply =
+        access
+            .wordsAt(home)
+            .<@Nullable Reply>send(
+                load,
+                call -> caller.tryAskAtOnce(home, target.complete(call).build(), SHORT_ATTEMPT));
+    return reply != null && reply.getHome().hasWord()
+        ? WordMessages.result(load, reply.getHome())
+        : null;
+  }
+
+  @Override
+  public WordWatch watchWord(WordCall load, WordWatch.Listener listener) {
+    return access.wordsAt(home).watch(load, listener, this::untilAnswered);
   }
 
   @Override

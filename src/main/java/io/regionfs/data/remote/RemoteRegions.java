@@ -1,6 +1,7 @@
 package io.regionfs.data.remote;
 
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.AppendQuery;
 import io.regionfs.data.HostSurvey;
 import io.regionfs.data.MappedBuffer;
 import io.regionfs.data.Region;
@@ -13,6 +14,7 @@ import io.regionfs.data.homes.RemoteOptions;
 import io.regionfs.data.homes.RemoteTraffic;
 import io.regionfs.data.parts.ClusterRegions;
 import io.regionfs.data.parts.LayoutRegion;
+import io.regionfs.data.words.WordWaits;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
@@ -32,6 +34,7 @@ import io.regionfs.proto.CacheReply;
 import io.regionfs.proto.CachedAt;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.CopyPlace;
+import io.regionfs.proto.FindWordChange;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
@@ -49,6 +52,7 @@ import io.regionfs.verbs.Fabric;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -86,6 +90,7 @@ public final class RemoteRegions implements Regions {
   private final ScratchPool<MemoryBatch> batches;
 
   private final SmallFileCalls smallFiles;
+  private final WordWaits waits;
 
   public RemoteRegions(
       Environment environment,
@@ -120,6 +125,7 @@ public final class RemoteRegions implements Regions {
     }
     this.batches = new ScratchPool<>(fabric, MemoryBatch::new);
     this.smallFiles = new SmallFileCalls(homes, caller);
+    this.waits = new WordWaits(environment);
   }
 
   public Environment environment() {
@@ -276,13 +282,26 @@ public final class RemoteRegions implements Regions {
   public RemoteMemory openMemory(InodeId inode, Layout layout) {
     LayoutRegion file =
         new ClusterRegions(environment, this, homes.metadata()).open(inode, layout, false);
-    return new RemoteMemory(inode, file, homes, batches);
+    return new RemoteMemory(inode, file, homes, batches, waits);
   }
 
   @Override
   public RegionStat stat(InodeId inode, NodeId home) {
     HomeCall call = about(inode).setStat(Ping.getDefaultInstance()).build();
     return Messages.regionStat(ask(home, call).getStat());
+  }
+
+  @Override
+  public OptionalLong findWordChange(InodeId inode, NodeId host, AppendQuery query) {
+    long age = query.message(environment.nanos()).getAgeNanos();
+    FindWordChange.Builder find = FindWordChange.newBuilder().setId(query.id()).setAgeNanos(age);
+    try {
+      HomeReply reply = ask(host, about(inode).setFindWordChange(find).build());
+      return reply.hasOldWord() ? OptionalLong.of(reply.getOldWord()) : OptionalLong.empty();
+    } catch (FsException e) {
+      throw new FsException(
+          Errno.ECONNRESET, "it is not known whether a word was changed: " + e.detail(), e);
+    }
   }
 
   @Override
@@ -449,6 +468,7 @@ public final class RemoteRegions implements Regions {
 
   @Override
   public void close() {
+    waits.close();
     homes.close();
     homesOfLeases.close();
     workspaces.close();

@@ -64,6 +64,12 @@ public final class PrivilegeRemoval {
     return file != null && !file.capability();
   }
 
+  /** False if {@link #kill} would certainly do nothing. */
+  public boolean mayHaveAny() {
+    Attributes file = state.file;
+    return file == null || has(file, Kill.ALL_BY_STRANGER);
+  }
+
   /** Removes those of these privileges that the file has, and loses when the caller changes it. */
   public void kill(Kill kill, Caller caller) {
     State now = state;

@@ -2,6 +2,7 @@ package io.regionfs.fuse.handlers;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.fuse.activity.WordWaiter;
 import io.regionfs.fuse.cache.KernelCaches;
 import io.regionfs.fuse.cache.PassThrough;
 import io.regionfs.fuse.cache.notices.PageRetrievals;
@@ -20,6 +21,7 @@ import io.regionfs.fuse.races.RenameRaces;
 import io.regionfs.fuse.races.RepeatedCalls;
 import io.regionfs.fuse.races.SystemCall;
 import io.regionfs.fuse.transport.Interrupts;
+import io.regionfs.fuse.transport.RequestGate;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -52,6 +54,7 @@ public final class Dispatcher implements AutoCloseable {
   private final DirectoryHandlers directories;
   private final XattrHandlers xattrs;
   private final LockHandlers locks;
+  private final WordHandlers words;
   private final Interrupts interrupts;
   private final EstaleRetries retries;
   private final Lookups lookups;
@@ -108,6 +111,7 @@ public final class Dispatcher implements AutoCloseable {
     this.directories = new DirectoryHandlers(fileSystem, caches, listers, records.handles());
     this.xattrs = new XattrHandlers(fileSystem, caches, failedWrites);
     this.locks = new LockHandlers(files, interrupts, fileSystem);
+    this.words = new WordHandlers(fileSystem, files, interrupts);
     this.interrupts = interrupts;
     this.resent =
         new ResentRequests(
@@ -123,6 +127,15 @@ public final class Dispatcher implements AutoCloseable {
   /** Programs can use the mount from now on. */
   public void mountedAt(Path mountPoint) {
     files.mountedAt(mountPoint);
+  }
+
+  /** From now on, the answers to waits for words pass the gate of the requests. */
+  public void answerWaitsThrough(RequestGate gate) {
+    words.waiting().answerThrough(gate);
+  }
+
+  public List<WordWaiter> wordWaiters() {
+    return words.waiting().waiters();
   }
 
   public ChangeFence changes() {
@@ -327,7 +340,7 @@ public final class Dispatcher implements AutoCloseable {
       case Opcode.FORGET -> inodes.forget(in);
       case Opcode.BATCH_FORGET -> inodes.forgetAll(in);
       case Opcode.DESTROY -> out.send();
-      case Opcode.IOCTL -> out.error(Errno.ENOTTY);
+      case Opcode.IOCTL -> words.ioctl(in, out);
       // The kernel needs no ACCESS, because it checks modes itself. Other operations it does
       // itself, too, or refuses.
       default -> out.error(Errno.ENOSYS);
@@ -347,12 +360,13 @@ public final class Dispatcher implements AutoCloseable {
   }
 
   /**
-   * Interrupts all waits for locks. Called when no request is being served any more.
+   * Interrupts all waits for locks and words. Called when no request is being served any more.
    *
    * @return false if a request still waits: it will use the channel
    */
   public boolean endWaits(Duration patience) {
-    return locks.endWaits(patience);
+    boolean ended = locks.endWaits(patience);
+    return words.waiting().endAll(patience) && ended;
   }
 
   /** Closes whatever the kernel left open, when the mount is gone. */

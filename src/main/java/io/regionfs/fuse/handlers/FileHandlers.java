@@ -391,6 +391,12 @@ final class FileHandlers implements AutoCloseable {
     return opened.file;
   }
 
+  /** The open file of an IOCTL. */
+  WordFile toUseWords(Request in) {
+    Opened opened = files.get(in.int64(Handle.HANDLE));
+    return new WordFile(opened.inode, opened.flags, opened.file, opened.cache, in.thread());
+  }
+
   /** The open file that the request names. */
   OpenFile file(Request in) {
     return files.get(in.int64(Handle.HANDLE)).file;
@@ -663,7 +669,7 @@ final class FileHandlers implements AutoCloseable {
    * Removes privileges of the file before it is changed. Set-id bits stay if the caller has
    * CAP_FSETID, which the request does not say.
    */
-  private static void killForCaller(Request in, OpenFile written) {
+  static void killForCaller(Request in, OpenFile written) {
     Caller caller = in.caller();
     // Hardly any other user has it, so only root's capabilities are read.
     boolean keepsSetId =

@@ -2,6 +2,7 @@ package io.regionfs.fuse.handlers;
 
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.TransferBuffer;
+import io.regionfs.fs.FileWords;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
@@ -25,6 +26,11 @@ record LostFile(InodeId inode) implements OpenFile {
 
   @Override
   public void write(long offset, TransferBuffer source, int position, int length, boolean append) {
+    throw lost();
+  }
+
+  @Override
+  public FileWords words() {
     throw lost();
   }
 

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Handles the requests that an earlier process has received and not answered. If that process has
  * made the change, only the answer is sent. All other requests are served as usual: they may be
- * repeated, or have changed nothing yet. An append finds out at the file's home. Safe for use by
+ * repeated, or have changed nothing yet. An append or the change of a word finds out at the file's home. Safe for use by
  * many threads.
  */
 final class ResentRequests {
@@ -72,6 +72,7 @@ final class ResentRequests {
           in.length() >= Write.DATA && (in.int32(Write.OPEN_FLAGS) & LibC.O_APPEND) != 0
               ? Change.APPEND
               : null;
+      case Opcode.IOCTL -> Change.WORD;
       default -> null;
     };
   }

@@ -105,6 +105,11 @@ public final class Reply implements ReadSink, AutoCloseable {
     return other;
   }
 
+  /** As {@link ReplyChannel#tryReserveWait}. The reservation ends with the reply. */
+  public boolean tryReserveWait() {
+    return channel.tryReserveWait();
+  }
+
   public long unique() {
     return unique;
   }

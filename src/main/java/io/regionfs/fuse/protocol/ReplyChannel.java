@@ -9,4 +9,12 @@ public interface ReplyChannel {
    *     handle, has to be undone.
    */
   boolean send(long vectors, int count);
+
+  /**
+   * Whether the current request may wait without limit. A channel that it would occupy meanwhile
+   * admits only some.
+   */
+  default boolean tryReserveWait() {
+    return true;
+  }
 }

@@ -98,6 +98,14 @@ public final class ReplyLayout {
     private Write() {}
   }
 
+  /** struct fuse_ioctl_out, and what the kernel copies to the argument. */
+  public static final class Ioctl {
+    public static final int RESULT = Header.BYTES;
+    public static final int DATA = RESULT + 16;
+
+    private Ioctl() {}
+  }
+
   /** struct fuse_notify_inval_inode_out, in a message that no request asked for. */
   public static final class InvalidInode {
     public static final int INODE = Header.BYTES;

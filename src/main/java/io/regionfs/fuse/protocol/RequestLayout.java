@@ -216,6 +216,18 @@ public final class RequestLayout {
     private Write() {}
   }
 
+  /** struct fuse_ioctl_in, and the argument of a command whose number has its size. */
+  public static final class Ioctl {
+    public static final int FLAGS = Handle.HANDLE + 8;
+    public static final int COMMAND = FLAGS + 4;
+    public static final int DATA = COMMAND + 4 + 8 + 4 + 4;
+
+    /** The handle is that of a directory. */
+    public static final int DIRECTORY = 1 << 4;
+
+    private Ioctl() {}
+  }
+
   /** struct fuse_flush_in. */
   public static final class Flush {
     public static final int LOCK_OWNER = Handle.HANDLE + 16;

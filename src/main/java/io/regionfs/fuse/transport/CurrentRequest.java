@@ -14,6 +14,9 @@ public final class CurrentRequest {
   private volatile long unique = Request.NONE;
   private volatile long since;
 
+  /** The last request whose caller has got a signal. */
+  private volatile long signalled = Request.NONE;
+
   // Written before unique, and read after it.
   private int caller;
   private boolean waitsForLock;
@@ -72,6 +75,14 @@ public final class CurrentRequest {
 
   long unique() {
     return unique;
+  }
+
+  void onSignal(long request) {
+    signalled = request;
+  }
+
+  boolean wasSignalledIn(long request) {
+    return signalled == request;
   }
 
   /** As {@link Request#thread}. */

@@ -2,7 +2,7 @@ package io.regionfs.fuse.transport;
 
 import io.regionfs.model.Errno;
 
-/** A request that waits in a thread of its own, where an interrupt reaches it at once. */
+/** A request that has left its thread to wait. An interrupt reaches it at once. */
 public interface InterruptibleWait {
   /** The kernel's number for the request. */
   long unique();

@@ -19,7 +19,7 @@ import java.util.function.BooleanSupplier;
  * back. So, as on NFS:
  *
  * <ul>
- *   <li>A wait for a lock yields to any signal.
+ *   <li>A wait for a lock or a word yields to any signal.
  *   <li>Any other request yields only when its caller is being killed. The kernel sends one
  *       INTERRUPT for a request, at the first signal. So the caller's signals are watched from then
  *       on.
@@ -85,9 +85,12 @@ public final class Interrupts {
     };
   }
 
-  /** From now on, an interrupt ends this wait at once. */
+  /** From now on, an interrupt ends this wait at once. So does one that has come already. */
   public void add(InterruptibleWait wait) {
     waits.put(wait.unique(), wait);
+    if (threads.stream().anyMatch(thread -> thread.wasSignalledIn(wait.unique()))) {
+      wait.interrupt(Errno.EINTR);
+    }
   }
 
   public void remove(InterruptibleWait wait) {
@@ -105,7 +108,9 @@ public final class Interrupts {
     }
     for (CurrentRequest thread : threads) {
       if (thread.unique() == request) {
+        thread.onSignal(request);
         watchAfter(Math.max(0, GRACE.toNanos() - thread.age()), thread, request);
+        boolean unused = interruptWait(request); // it may just have begun
         return true;
       }
     }

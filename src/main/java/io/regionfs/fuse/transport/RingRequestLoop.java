@@ -50,6 +50,7 @@ public final class RingRequestLoop implements RequestLoop {
       int maxThreads)
       throws IOException {
     int cpus = possibleCpus();
+    int threads = threadsOfQueue(cpus, maxThreads);
     this.channel = channel;
     this.clock = clock;
     this.handler = handler;
@@ -59,11 +60,11 @@ public final class RingRequestLoop implements RequestLoop {
     for (int cpu = 0; cpu < cpus; cpu++) {
       RingRequestSources sources =
           new RingRequestSources(
-              fuse, cpu, channel.stopDescriptor(), buffers, affinity, () -> ask(mountPoint));
+              fuse, cpu, channel.stopDescriptor(), buffers, affinity, () -> ask(mountPoint), threads);
       queues.add(sources);
       pools.add(
           new WorkerPool(
-              sources, handler, clock, 1, threadsOfQueue(cpus, maxThreads), "fuse-cpu" + cpu));
+              sources, handler, clock, 1, threads, "fuse-cpu" + cpu));
     }
   }
 

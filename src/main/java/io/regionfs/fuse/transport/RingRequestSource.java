@@ -12,6 +12,7 @@ import io.regionfs.fuse.protocol.RequestLayout.Header;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.Memory;
 import java.io.IOException;
+import java.util.concurrent.Semaphore;
 import java.util.function.IntFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,6 +55,8 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
   private final long header;
   private final Request request;
   private final Reply reply;
+  private final Semaphore waits;
+  private boolean hasWaitPermit;
   private boolean owesReply;
 
   /** Whether the request has its reply, which another thread may have built. */
@@ -71,13 +74,16 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
 
   /**
    * @param stop an eventfd; when it is readable, there will be no more requests
+   * @param waits a permit for each entry of the queue that may wait for a word
    * @throws IOException if the kernel refuses to make a ring
    */
   @SuppressWarnings("MustBeClosedChecker") // release() closes it
-  RingRequestSource(int fuse, int queue, int stop, IntFunction<TransferBuffer> buffers)
+  RingRequestSource(
+      int fuse, int queue, int stop, IntFunction<TransferBuffer> buffers, Semaphore waits)
       throws IOException {
     this.fuse = fuse;
     this.queue = queue;
+    this.waits = waits;
     this.ring = Ring.open(ENTRIES);
     this.buffer = buffers.apply(FuseLimits.BUFFER_BYTES);
     this.header = Memory.allocate(HEADER_BYTES + IOVECS_BYTES);
@@ -172,7 +178,7 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
   }
 
   /**
-   * If a request waits for a lock, another thread answers it. Until then this source cannot receive
+   * If a request waits for a lock or a word, another thread answers it. Until then this source cannot receive
    * another request, because the kernel expects the reply in the entry that brought the request. A
    * source of /dev/fuse need not wait.
    */
@@ -186,9 +192,19 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
         interrupted = true; // the LockWait was interrupted, too
       }
     }
+    if (hasWaitPermit) {
+      hasWaitPermit = false;
+      waits.release();
+    }
     if (interrupted) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  @Override
+  public boolean tryReserveWait() {
+    hasWaitPermit = waits.tryAcquire();
+    return hasWaitPermit;
   }
 
   /** Prepares the reply to the last request. With the reply, the kernel may use the entry again. */

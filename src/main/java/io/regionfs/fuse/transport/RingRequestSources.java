@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 
@@ -29,6 +30,7 @@ public final class RingRequestSources implements RequestSources {
   private final IntFunction<TransferBuffer> buffers;
   private final CpuAffinity affinity;
   private final Runnable request;
+  private final Semaphore waits;
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
 
   @GuardedBy("this")
@@ -37,6 +39,7 @@ public final class RingRequestSources implements RequestSources {
   /**
    * @param stop an eventfd; when it is readable, no source waits any more
    * @param request makes a request; it comes to this queue if a thread on this CPU runs it
+   * @param threads of the queue; half of them may wait for words
    */
   RingRequestSources(
       int fuse,
@@ -44,7 +47,9 @@ public final class RingRequestSources implements RequestSources {
       int stop,
       IntFunction<TransferBuffer> buffers,
       CpuAffinity affinity,
-      Runnable request) {
+      Runnable request,
+      int threads) {
+    this.waits = new Semaphore(threads / 2);
     this.fuse = fuse;
     this.cpu = cpu;
     this.stop = stop;
@@ -63,7 +68,7 @@ public final class RingRequestSources implements RequestSources {
     try {
       int thread = CpuAffinity.thisThread();
       affinity.pin(cpu, thread);
-      RingRequestSource source = new RingRequestSource(fuse, cpu, stop, buffers);
+      RingRequestSource source = new RingRequestSource(fuse, cpu, stop, buffers, waits);
       int errno = source.register();
       if (errno != 0) {
         source.release();

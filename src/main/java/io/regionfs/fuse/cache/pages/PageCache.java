@@ -528,6 +528,18 @@ public final class PageCache {
       }
     }
 
+    /** Whether the kernel can have any page of the file. */
+    public boolean mayHavePages() {
+      return state.hasPages();
+    }
+
+    /** An acquire for a file without pages: the kernel ignores the sizes that are under way. */
+    public void forgetSizeUnlessLeased() {
+      if (fileSystem.leasedNanos(keeper.inode) == 0) {
+        dropAttributes.accept(keeper.inode);
+      }
+    }
+
     /** As {@link PageKeeper#acquireSize}. */
     public void onLocked(int thread) {
       keeper.acquireSize(file, thread);

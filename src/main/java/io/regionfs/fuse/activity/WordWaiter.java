@@ -1,0 +1,14 @@
+package io.regionfs.fuse.activity;
+
+import io.regionfs.model.InodeId;
+import java.time.Instant;
+
+/**
+ * A program of this host that waits for a word.
+ *
+ * @param pid of its process; 0 if the mount does not see it
+ * @param atLeast whether it waits for the word to reach the operand, unsigned; otherwise, to differ
+ *     from it
+ */
+public record WordWaiter(
+    InodeId inode, long offset, int pid, Instant since, boolean atLeast, long operand) {}
