@@ -425,6 +425,9 @@ final class DataCalls {
     Expose ask = call.getExpose();
     OffsetChecks.checkAllocation(ask.getOffset(), ask.getLength());
     region.changes().requireHome();
+    if (caller.equals(NodeId.NONE)) {
+      region.words().onExposingToProgram();
+    }
     if (call.getWriteLease() != 0) {
       return underLease(region, call.getWriteLease(), () -> exposed(region, ask, access));
     }

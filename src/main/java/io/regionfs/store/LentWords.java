@@ -21,8 +21,8 @@ import java.util.function.LongUnaryOperator;
 
 /**
  * Reads and changes words of a region atomically: for mounts, and for programs whose device cannot
- * do it or must not. Other hosts may change the same words with their device. So the home uses its
- * processor only if the atomics of the device agree with it.
+ * do it or must not. Programs of the library may change the same words with their device. Once one
+ * has keys, the home uses its processor only if the atomics of the device agree with it.
  *
  * <p>A word beyond the end fails with ENXIO.
  */
@@ -32,7 +32,7 @@ public final class LentWords {
     Journal NONE = new Journal() {};
 
     /**
-     * @param isAlone whether nothing but this process can change the word, so that the word itself
+     * @param isAlone whether only this process can change the word atomically, so that the word itself
      *     shows after a crash whether the change was made
      */
     default void onBegun(long before, boolean isAlone) {}
@@ -47,6 +47,9 @@ public final class LentWords {
   private final RegionChanges changes;
   private final RegionContext host;
 
+  /** Mounts send no atomics, and keys are granted under the exclusive lock. */
+  private volatile boolean isExposedToPrograms;
+
   LentWords(LentRegion region, RegionMemory memory, RegionLock lock) {
     this.slot = region.slot();
     this.memory = memory;
@@ -56,6 +59,16 @@ public final class LentWords {
     this.host = region.context();
   }
 
+  /** To be called before a host gets keys that may be a program of the library. */
+  public void onExposingToProgram() {
+    isExposedToPrograms = true;
+  }
+
+  /** To be asked under the lock. */
+  private boolean needsDevice() {
+    return isExposedToPrograms && host.atomics() == Atomics.DEVICE;
+  }
+
   /** Whether the call would need no memory, no backup, no device and no lock that is taken. */
   public boolean canUseAtOnce(WordCall call) {
     if (changes.order() != null || lock.isWantedExclusively() || !lock.sharedIfAlive()) {
@@ -63,7 +76,7 @@ public final class LentWords {
     }
     try {
       return memory.isLoaded()
-          && (call.change() == null || (host.atomics() != Atomics.DEVICE && hasMemory(call)));
+          && (call.change() == null || (!needsDevice() && hasMemory(call)));
     } finally {
       lock.unlockShared();
     }
@@ -170,15 +183,13 @@ public final class LentWords {
 
   /** Makes the call's change at this host only. Returns the old word. */
   public long change(WordCall call, Journal journal) {
-    if (host.atomics() != Atomics.DEVICE) {
-      lock.sharedToWrite();
-      try {
-        if (hasMemory(call)) {
-          return changeHere(call, journal);
-        }
-      } finally {
-        lock.unlockShared();
+    lock.sharedToWrite();
+    try {
+      if (!needsDevice() && hasMemory(call)) {
+        return changeHere(call, journal);
       }
+    } finally {
+      lock.unlockShared();
     }
     return lentSlot.withAllowance(() -> allocateAndChange(call, journal));
   }
@@ -194,7 +205,7 @@ public final class LentWords {
       if (direct == null) {
         memory.allocate(call.offset(), call.end());
       }
-      return host.atomics() == Atomics.DEVICE
+      return needsDevice()
           ? changeByDevice(call, size, journal)
           : changeHere(call, journal);
     } finally {
@@ -204,7 +215,7 @@ public final class LentWords {
 
   private long changeHere(WordCall call, Journal journal) {
     WordChange change = Objects.requireNonNull(call.change());
-    boolean isAlone = !lentSlot.isDirect() && memory.exposureCount() == 0;
+    boolean isAlone = !lentSlot.isDirect() && !isExposedToPrograms;
     long old = at(call, address -> applyAt(address, change, isAlone, journal));
     if (change.writes(old)) {
       lentSlot.touch(call.offset(), call.end());

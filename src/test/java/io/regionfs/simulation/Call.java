@@ -32,6 +32,7 @@ final class Call {
           "write",
           "writePages",
           "allocate",
+          "useWord",
           "flush",
           "fsync",
           "close");

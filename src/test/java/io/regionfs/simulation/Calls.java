@@ -60,7 +60,7 @@ final class Calls {
         node.process(), node.core(), watch(FileSystem.class, node.files(), node, List.of()));
   }
 
-  private <T> T watch(Class<T> type, T target, NodeHost.Node node, List<Object> inodes) {
+  <T> T watch(Class<T> type, T target, NodeHost.Node node, List<Object> inodes) {
     long lostBeforeOpen = node.membership().lostLeases();
     return type.cast(
         Proxy.newProxyInstance(

@@ -35,6 +35,8 @@ record Features(
     QUOTA_OF_FILES(1),
     SHARDS(1),
     STORES(3),
+    /** See {@link #usesWords}. */
+    WORDS(0),
     APPENDS(6),
     OVERWRITES(4),
     LOCKS(3);
@@ -82,6 +84,17 @@ record Features(
         load == Load.LOCKS || !scheduler.oneIn(3));
   }
 
+  /** One seed in thirteen has only the load of {@link Counters}. */
+  static boolean usesWords(long seed) {
+    return seed % 13 == 12;
+  }
+
+  /** Files with copies refuse changes of words. */
+  Features withOnlyWords() {
+    return new Features(
+        List.of(Load.WORDS), nodes, 1, stripes, false, false, moves, false, powerLosses, true, false);
+  }
+
   /** The loads on the bytes of files. */
   List<Load> fileLoads() {
     return loads.stream().filter(load -> load.compareTo(Load.APPENDS) >= 0).toList();
@@ -89,7 +102,7 @@ record Features(
 
   /** Whether programs also use the {@link LockFile}. It would draw faults away from writes. */
   boolean locksRanges() {
-    return (fileLoads().isEmpty() && !isOnly(Load.SHARDS) && !isOnly(Load.STORES))
+    return (fileLoads().isEmpty() && !isOnly(Load.SHARDS) && !isOnly(Load.STORES) && !isOnly(Load.WORDS))
         || loads.size() > 1;
   }
 

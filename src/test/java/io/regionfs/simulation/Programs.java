@@ -43,6 +43,9 @@ final class Programs {
   /** Null until the files are made. */
   private @Nullable Files files;
 
+  /** Null unless that is the load. */
+  private @Nullable Counters counters;
+
   private boolean ending;
 
   private record Files(
@@ -97,6 +100,9 @@ final class Programs {
       repeat(node, () -> made.arrays.work(node));
       repeat(node, () -> made.arrays.copy(copier));
     }
+    if (counters != null) {
+      useWords(node, counters);
+    }
     if (!features.fileLoads().isEmpty()) {
       useBytes(node, made.shared);
     }
@@ -115,6 +121,15 @@ final class Programs {
     Directory watched = directories.get(1);
     if (scheduler.oneIn(2)) {
       repeat(node, () -> watched.readValue(node));
+    }
+  }
+
+  private void useWords(NodeHost.Node node, Counters words) {
+    repeat(node, () -> words.count(node));
+    repeat(node, () -> words.await(node));
+    repeat(node, () -> words.await(node));
+    if (features.moves()) {
+      repeat(node, () -> words.move(node));
     }
   }
 
@@ -177,6 +192,9 @@ final class Programs {
             new LockFile(node, make(node, InodeId.ROOT, "/locks"), scheduler, faults),
             new Shards(cluster, features, faults, node, make(node, InodeId.ROOT, "/shards")),
             new MappedArrays(cluster, features, faults, node, make(node, InodeId.ROOT, "/arrays")));
+    if (features.isOnly(Features.Load.WORDS)) {
+      counters = new Counters(cluster, features, faults, calls, node);
+    }
     node.calls().sync();
     return made;
   }
@@ -276,6 +294,9 @@ final class Programs {
       start(node, () -> made.arrays.copyAll(new Program(node)));
       if (features.loads().contains(Features.Load.JOBS)) {
         start(node, () -> made.jobs.check(node));
+      }
+      if (counters != null) {
+        start(node, () -> Objects.requireNonNull(counters).readAll(node));
       }
       start(node, () -> made.shared.readAll(new Program(node)));
     }

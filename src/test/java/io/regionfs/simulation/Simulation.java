@@ -34,10 +34,10 @@ final class Simulation {
   private final Calls calls;
   private final Programs programs;
 
-  private Simulation(SimulatedCluster cluster) {
+  private Simulation(SimulatedCluster cluster, boolean usesWords) {
     this.cluster = cluster;
     scheduler = cluster.scheduler;
-    features = Features.of(scheduler);
+    features = usesWords ? Features.of(scheduler).withOnlyWords() : Features.of(scheduler);
     faults = new Faults(cluster);
     if (scheduler.oneIn(8)) {
       var unused = new OlderProgram(cluster, faults);
@@ -68,7 +68,7 @@ final class Simulation {
     try (SimulatedCluster cluster =
         new SimulatedCluster(scheduler, scheduler.oneIn(5) ? 1 : 3, sharedPause, lanesOf(seed))) {
       try {
-        new Simulation(cluster).run();
+        new Simulation(cluster, Features.usesWords(seed)).run();
       } catch (RuntimeException | AssertionError e) {
         if (scheduler.isStuck()) {
           throw e;
