@@ -15,7 +15,7 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import Future
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 COMMAND = 0xC04072A0
 LAYOUT = struct.Struct("=IIQQQqQQII")
@@ -27,6 +27,7 @@ SIZE = 1 << 20
 FAR = 96 << 10
 PATIENCE = 60.0
 LIBC = ctypes.CDLL(None, use_errno=True)
+T = TypeVar("T")
 
 
 class Result(NamedTuple):
@@ -57,8 +58,8 @@ def check(found: object, expected: object) -> None:
     assert found == expected, f"{found} is not {expected}"
 
 
-def start(work: Callable[..., object], *arguments: object) -> "Future[object]":
-    result: Future[object] = Future()
+def start(work: Callable[..., T], *arguments: object) -> "Future[T]":
+    result: Future[T] = Future()
 
     def run() -> None:
         try:
@@ -70,7 +71,7 @@ def start(work: Callable[..., object], *arguments: object) -> "Future[object]":
     return result
 
 
-def asleep(fd: int, *arguments: int) -> "Future[object]":
+def asleep(fd: int, *arguments: int) -> "Future[Result]":
     """Begins a wait, and gives it the time to reach the home."""
     result = start(call, fd, *arguments)
     time.sleep(0.15)
@@ -250,16 +251,37 @@ def thousand(file: Shared) -> None:
 
 
 def half_of_a_queue(file: Shared) -> None:
-    """For a mount with eight threads in each queue of io_uring."""
+    """Over io_uring. The second round finds that the first has left its places."""
     os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
     fd = file.fds[1]
+    counts = []
     for value in range(2):
-        waiters = [asleep(fd, WAIT_CHANGE, 0, 0, value) for _ in range(4)]
-        check(call(fd, WAIT_CHANGE, 0, 0, value), (errno.EAGAIN, value, value, False))
+        waiters: list[Future[Result]] = []
+        while not any(waiter.done() for waiter in waiters):
+            waiters.append(start(call, fd, WAIT_CHANGE, 0, 0, value))
+            time.sleep(0.1)
+        time.sleep(1)
+        refused = [waiter for waiter in waiters if waiter.done()]
+        check({waiter.result().error for waiter in refused}, {errno.EAGAIN})
+        counts.append(len(waiters) - len(refused))
         check(call(fd, ADD_AND_WAIT, 8, 1, 9), (errno.EAGAIN, value, value + 1, True))
         call(fd, ADD, 0, 1)
-        for waiter in waiters:
+        for waiter in set(waiters) - set(refused):
             check(waiter.result(5), (0, value + 1, value + 1, False))
+    assert counts[0] == counts[1] >= 4, counts
+
+
+def failed_write_back(file: Shared) -> None:
+    """The directory's quota has room for the flag, but not for the data."""
+    fd = file.fds[1]
+    check(call(fd, ADD, 0, 1).error, 0)
+    with mmap.mmap(fd, SIZE) as memory:
+        memory[4096:] = b"x" * (SIZE - 4096)
+        check(call(fd, ADD, 0, 1, 0, RELAXED), (0, 1, 2, True))
+        result = call(fd, ADD, 0, 1)
+        assert result.error in (errno.EDQUOT, errno.EIO) and not result.changed, result
+        check(call(file.fds[2], LOAD, 0).current, 2)
+    os.unlink(file.paths[1])
 
 
 def restarts(file: Shared) -> None:
@@ -278,7 +300,7 @@ def restarts(file: Shared) -> None:
         os.kill(int(node), signal.SIGKILL)
         check(call(fd, LOAD, 0), (0, 3, 3, False))
     regionfs("restart", file.mounts[1])
-    regionfs("move", file.paths[2], "--to", "host-3")
+    regionfs("move", file.paths[2], "--to", os.environ["THIRD"])
     ending.set()
     for counter in counters:
         counter.result(PATIENCE)

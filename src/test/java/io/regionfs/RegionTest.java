@@ -313,6 +313,31 @@ class RegionTest {
   }
 
   @Test
+  @SuppressWarnings("try") // closed under a wait
+  void aLongWaitSleepsUntilItsValueItsTimeOrTheClose() throws Exception {
+    ExecutorService threads = Executors.newSingleThreadExecutor();
+    try (RegionFixture cluster = new RegionFixture(Atomics.GLOBAL);
+        Region one = cluster.open(0);
+        Region two = cluster.open(1)) {
+      one.resize(PAGE);
+      Future<Long> word = threads.submit(() -> one.awaitAtLeast(8, 2, Duration.ofMinutes(1)));
+      assertThat(two.getAndAdd(8, 1)).isZero();
+      assertThat(two.awaitChange(8, 1, Duration.ofMillis(200))).isEqualTo(1);
+      assertThat(word).isNotDone();
+      two.putLong(8, -1);
+      assertThat(word.get(30, TimeUnit.SECONDS)).isEqualTo(-1);
+
+      Future<Long> ended = threads.submit(() -> one.awaitChange(0, 0, Duration.ofMinutes(1)));
+      assertThat(two.awaitAtLeast(0, 1, Duration.ofMillis(100))).isZero();
+      one.close();
+      assertThatThrownBy(() -> ended.get(30, TimeUnit.SECONDS))
+          .hasCauseInstanceOf(ClosedChannelException.class);
+    } finally {
+      threads.shutdownNow();
+    }
+  }
+
+  @Test
   @SuppressWarnings("try") // closed twice
   void mistakesAreNamed() throws IOException {
     assertThatThrownBy(() -> Region.open(Path.of("/etc/passwd")))

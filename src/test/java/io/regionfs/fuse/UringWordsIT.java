@@ -11,7 +11,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 class UringWordsIT extends WordCases {
   @Override
   protected ClusterFixture start() throws Exception {
-    return new ClusterFixture(3, 1, "-o", "transport=uring,max_threads=8");
+    return new ClusterFixture(3, 1, "-o", "transport=uring");
   }
 
   @Test

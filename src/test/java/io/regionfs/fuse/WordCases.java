@@ -1,5 +1,6 @@
 package io.regionfs.fuse;
 
+import io.regionfs.testing.cluster.JsonFields;
 import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
 import java.nio.file.Path;
@@ -15,11 +16,12 @@ abstract class WordCases extends SharedCluster {
   void makeDirectories() throws Exception {
     String script =
         """
-        cd "$0" && mkdir plain replicated striped &&
+        cd "$0" && mkdir plain replicated striped limited &&
+        "$1" quota set limited --bytes 256K &&
         setfattr -n user.regionfs.replicas -v 2 replicated &&
         setfattr -n user.regionfs.stripe -v 2x64K striped
         """;
-    cluster.exec(1, "sh", "-c", script, cluster.mnt(1)).succeeded();
+    cluster.exec(1, "sh", "-c", script, cluster.mnt(1), Shell.REGIONFS).succeeded();
   }
 
   void run(String name, String directories) throws Exception {
@@ -32,6 +34,7 @@ abstract class WordCases extends SharedCluster {
         "env",
         "REGIONFS=" + Shell.REGIONFS,
         "NODES=" + cluster.pid(1) + " " + cluster.pid(2),
+        "THIRD=" + JsonFields.map(cluster.status(3), "node").get("name"),
         "python3",
         PROGRAM,
         name,
@@ -48,6 +51,7 @@ abstract class WordCases extends SharedCluster {
     "stores_at_home, plain",
     "copies_and_seals, replicated",
     "deadlines_and_signals, plain",
+    "failed_write_back, limited",
     "barrier, plain striped",
     "flag_follows_data, plain striped"
   })

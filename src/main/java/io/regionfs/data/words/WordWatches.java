@@ -239,12 +239,16 @@ public final class WordWatches implements AutoCloseable {
   }
 
   private void planScan(boolean missed) {
-    if (size() > 0) {
+    if (!isEmpty()) {
       long now = environment.nanos();
       long pause = missed ? 0 : (now - latestAt) / 2;
       scans.runWithin(
           Duration.ofNanos(Math.max(SHORTEST_PAUSE_NANOS, Math.min(pause, fullScanAt - now))));
     }
+  }
+
+  private synchronized boolean isEmpty() {
+    return watches.isEmpty();
   }
 
   /** The number of watches. */

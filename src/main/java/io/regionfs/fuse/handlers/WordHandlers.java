@@ -127,13 +127,16 @@ final class WordHandlers {
   private static WordCall.@Nullable Result begin(
       Request in, WordRequest request, WordCall call, WordFile file) {
     FileWords words = file.file().words();
-    OptionalLong made = RequestProgress.of(RequestProgress.Change.WORD).changedWord();
+    RequestProgress progress = RequestProgress.of(RequestProgress.Change.WORD);
+    OptionalLong made = progress.changedWord();
     if (made.isPresent()) { // by an earlier process, so no failure may hide it
       request.onResult(call, call.resultOf(made.getAsLong()));
       file.onChanged();
       return call.resultOf(made.getAsLong());
     }
-    file.before(call, request.isRelaxed());
+    if (progress.earlierWordChange() == null) { // or that process has done it
+      file.before(call, request.isRelaxed());
+    }
     WordCall sent = call.waits() && request.nanosLeft() < BRIEF_NANOS ? call.withoutWait() : call;
     WordCall.Result result;
     if (call.change() != null) {
