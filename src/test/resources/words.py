@@ -116,6 +116,7 @@ def operations(file: Shared) -> None:
 
 
 def refusals(file: Shared) -> None:
+    blocks = os.fstat(file.fds[0]).st_blocks
     for fd, path in zip(file.fds, file.paths):
         for operation in range(LOAD, ADD_AND_WAIT + 1):
             for offset in (4, SIZE, SIZE + FAR, ALL_ONES - 7):
@@ -129,7 +130,7 @@ def refusals(file: Shared) -> None:
         check(call(os.open(os.path.dirname(path), os.O_RDONLY), LOAD, 0).error, errno.EISDIR)
         check(LIBC.ioctl(fd, ctypes.c_ulong(COMMAND + 1), ctypes.create_string_buffer(64)), -1)
         check(ctypes.get_errno(), errno.ENOTTY)
-    check(os.fstat(file.fds[0]).st_blocks, 0)
+    check(os.fstat(file.fds[0]).st_blocks, blocks)
 
 
 def wakes(file: Shared) -> None:
@@ -187,9 +188,9 @@ def deadlines_and_signals(file: Shared) -> None:
         check(call(fd, ADD_AND_WAIT, 0, 1, 99, 0, 0.05), (errno.ETIMEDOUT, old, old + 1, True))
         signal.setitimer(signal.ITIMER_REAL, 0.1, 0.1)
         check(call(fd, ADD_AND_WAIT, 0, 1, 99), (errno.EINTR, old + 1, old + 2, True))
-        signal.setitimer(signal.ITIMER_REAL, 0.002, 0.002)
-        for _ in range(10):
-            check(call(fd, WAIT_AT_LEAST, 0, 0, 99).error, errno.EINTR)
+        signal.setitimer(signal.ITIMER_REAL, 0.0002, 0.0002)  # some come before the node has the call
+        for _ in range(20):
+            check(call(fd, WAIT_AT_LEAST, 0, 0, 99, 0, 10).error, errno.EINTR)
         signal.setitimer(signal.ITIMER_REAL, 0)
 
 

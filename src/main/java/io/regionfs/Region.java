@@ -49,8 +49,9 @@ import java.util.Set;
  * <p>A region does not grow by writing. {@link #resize} changes its size. A read of bytes that were
  * never written returns zeros, and takes a call to the home if there is no memory for them yet.
  *
- * <p>Atomic operations are atomic among all users of this class and of regionfs.h, on all hosts. A program that maps
- * the file, or writes it through a mount, must not change the same words at the same time.
+ * <p>Atomic operations are atomic among all users of this class and of regionfs.h, on all hosts. A
+ * program that maps the file, or writes it through a mount, must not change the same words at the
+ * same time.
  *
  * <p>A file with copies or with several parts can be read and written too, but more slowly. Atomic
  * operations are refused if it has copies.

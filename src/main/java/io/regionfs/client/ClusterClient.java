@@ -72,7 +72,9 @@ public final class ClusterClient implements AutoCloseable {
       Fabric fabric = transports.fabric();
       ServiceProbe.awaitService(transports.calls(), options.metadata(), SILENCE);
       MetadataClient metadata = transports.metadata(options.metadata());
-      lent = lifetimes.add("lent buffers", new LentBuffers(transports.environment(), fabric, metadata));
+      lent =
+          lifetimes.add(
+              "lent buffers", new LentBuffers(transports.environment(), fabric, metadata));
 
       regions =
           lifetimes.add(

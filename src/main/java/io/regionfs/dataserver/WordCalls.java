@@ -51,7 +51,8 @@ final class WordCalls implements AutoCloseable {
     long now = memory.environment().nanos();
     if (message.hasFindWordChange()) {
       long beganAt = now - message.getFindWordChange().getAgeNanos();
-      AppendQuery query = new AppendQuery(message.getFindWordChange().getId(), beganAt, false, true);
+      AppendQuery query =
+          new AppendQuery(message.getFindWordChange().getId(), beganAt, false, true);
       HomeReply.Builder found = HomeReply.newBuilder();
       memory.appends().findWordChange(inode, query, now).ifPresent(found::setOldWord);
       return Reply.newBuilder().setHome(found).build();

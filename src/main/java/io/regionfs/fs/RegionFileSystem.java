@@ -512,7 +512,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       borrowed.onReadable(hold.inode().id());
     }
     FileLocks fileLocks = newLocks(hold.inode().id());
-    return new RegionFile(hold, flags, fileLocks, keepsPages, exporters, smallFiles, words, caller.pid());
+    return new RegionFile(
+        hold, flags, fileLocks, keepsPages, exporters, smallFiles, words, caller.pid());
   }
 
   /** See {@link SealedFile.Host}. */

@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
 /**
  * The last append of each lane ({@link AppendIds}) to the regions of this home. So an append is
  * made once, whether its sender or this home is restarted before the answer, or this home is killed
- * and mounted again. The callers have the region's turn to append. The change of a word
- * takes a lane as an append does, and is made once in the same way. Safe for use by many threads.
+ * and mounted again. The callers have the region's turn to append. The change of a word takes a
+ * lane as an append does, and is made once in the same way. Safe for use by many threads.
  */
 public final class AppendRecords {
   private static final Logger LOG = LoggerFactory.getLogger(AppendRecords.class);

@@ -32,8 +32,8 @@ public final class LentWords {
     Journal NONE = new Journal() {};
 
     /**
-     * @param isAlone whether only this process can change the word atomically, so that the word itself
-     *     shows after a crash whether the change was made
+     * @param isAlone whether only this process can change the word atomically, so that the word
+     *     itself shows after a crash whether the change was made
      */
     default void onBegun(long before, boolean isAlone) {}
 
@@ -75,8 +75,7 @@ public final class LentWords {
       return false;
     }
     try {
-      return memory.isLoaded()
-          && (call.change() == null || (!needsDevice() && hasMemory(call)));
+      return memory.isLoaded() && (call.change() == null || (!needsDevice() && hasMemory(call)));
     } finally {
       lock.unlockShared();
     }
@@ -205,9 +204,7 @@ public final class LentWords {
       if (direct == null) {
         memory.allocate(call.offset(), call.end());
       }
-      return needsDevice()
-          ? changeByDevice(call, size, journal)
-          : changeHere(call, journal);
+      return needsDevice() ? changeByDevice(call, size, journal) : changeHere(call, journal);
     } finally {
       lock.unlockExclusive();
     }

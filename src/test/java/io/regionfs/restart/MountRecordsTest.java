@@ -15,6 +15,7 @@ import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Objects;
+import java.util.OptionalLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -176,5 +177,40 @@ class MountRecordsTest {
     assertThat(records.appends().find(notMade, FILE)).isEqualTo(AppendRecords.NOT_MADE);
     assertThatThrownBy(() -> records.appends().find(direct, FILE))
         .hasMessageContaining("not known");
+  }
+
+  @Test
+  void theWordDecidesItsChangeUnlessOthersMayChangeItToo() throws IOException {
+    AppendIds ids = AppendIds.ofMount();
+    long made = ids.take();
+    long notMade = ids.take();
+    long contested = ids.take();
+    records.appends().beginWordChange(made, FILE, 0, -1, 5);
+    records.appends().beginWordChange(notMade, FILE, 8, 5, 6);
+    records.appends().beginWordChange(contested, FILE, -1, 4, 5);
+    crash();
+    records.appends().recover(file -> 24);
+    records.appends().recoverWords((file, offset) -> OptionalLong.of(5));
+    assertThat(records.appends().findWordChange(made, FILE)).hasValue(-1);
+    assertThat(records.appends().findWordChange(notMade, FILE)).isEmpty();
+    assertThatThrownBy(() -> records.appends().findWordChange(contested, FILE))
+        .hasMessageContaining("taken effect or not");
+    assertThat(records.appends().of(FILE)).isEmpty();
+  }
+
+  @Test
+  void theNextProcessKnowsWhereAChangeWentAndWhatAWaitingOneHasFound() throws IOException {
+    long id = records.requests().begin(2, Change.WORD).changingWordAt(new NodeId(3));
+    try (var waiting = records.requests().begin(4, Change.WORD)) {
+      assertThat(waiting.changingWordAt(new NodeId(3))).isNotEqualTo(id);
+      waiting.onWordChanged(-7);
+      var unused = waiting.keepRecord();
+    }
+    crash();
+    var sent = Objects.requireNonNull(records.requests().begin(2, Change.WORD).earlierWordChange());
+    assertThat(sent.id()).isEqualTo(id);
+    assertThat(sent.host()).isEqualTo(new NodeId(3));
+    assertThat(records.requests().begin(4, Change.WORD).changedWord()).hasValue(-7);
+    assertThat(records.requests().newInodes()).isEmpty();
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.simulation;
 
+import io.regionfs.admin.CommandException;
 import io.regionfs.data.WordCall;
 import io.regionfs.data.WordChange;
 import io.regionfs.data.WordCondition;
@@ -11,7 +12,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
-import io.regionfs.admin.CommandException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -92,7 +92,17 @@ record Features(
   /** Files with copies refuse changes of words. */
   Features withOnlyWords() {
     return new Features(
-        List.of(Load.WORDS), nodes, 1, stripes, false, false, moves, false, powerLosses, true, false);
+        List.of(Load.WORDS),
+        nodes,
+        1,
+        stripes,
+        false,
+        false,
+        moves,
+        false,
+        powerLosses,
+        true,
+        false);
   }
 
   /** The loads on the bytes of files. */
@@ -102,7 +112,10 @@ record Features(
 
   /** Whether programs also use the {@link LockFile}. It would draw faults away from writes. */
   boolean locksRanges() {
-    return (fileLoads().isEmpty() && !isOnly(Load.SHARDS) && !isOnly(Load.STORES) && !isOnly(Load.WORDS))
+    return (fileLoads().isEmpty()
+            && !isOnly(Load.SHARDS)
+            && !isOnly(Load.STORES)
+            && !isOnly(Load.WORDS))
         || loads.size() > 1;
   }
 

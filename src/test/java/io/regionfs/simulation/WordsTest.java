@@ -316,7 +316,9 @@ class WordsTest extends WorstMoments {
   @Test
   void aLostLockStopsChanges() {
     List<OpenFile> opens = openEverywhere();
-    opens.get(1).lock(new LockRequest(1, true, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 1), true);
+    opens
+        .get(1)
+        .lock(new LockRequest(1, true, LockRequest.Kind.EXCLUSIVE, 0, Long.MAX_VALUE, 1), true);
     cutOffFromService(cluster.nodes.get(1)).run();
     cluster.pass(Duration.ofSeconds(5));
 

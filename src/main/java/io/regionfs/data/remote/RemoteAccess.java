@@ -25,7 +25,12 @@ record RemoteAccess(
       Homes homes, ScratchPool<Workspace> workspaces, @Nullable WriteLeases leases) {
     NodeId self = leases == null ? NodeId.NONE : leases.self();
     return new RemoteAccess(
-        homes, new HomeClient(homes, self), workspaces, leases, homes.options().giveUpAfter(), new ConcurrentHashMap<>());
+        homes,
+        new HomeClient(homes, self),
+        workspaces,
+        leases,
+        homes.options().giveUpAfter(),
+        new ConcurrentHashMap<>());
   }
 
   /** The same, for operations that fail with ETIMEDOUT after some time without success. */

@@ -94,7 +94,12 @@ public final class RemoteMemory implements AutoCloseable {
   private volatile long stampedMillis;
 
   /** {@link #close} closes the file, whose parts are all at other hosts. */
-  RemoteMemory(InodeId inode, LayoutRegion file, Homes homes, ScratchPool<MemoryBatch> batches, WordWaits waits) {
+  RemoteMemory(
+      InodeId inode,
+      LayoutRegion file,
+      Homes homes,
+      ScratchPool<MemoryBatch> batches,
+      WordWaits waits) {
     this.waits = waits;
     this.inode = inode;
     this.file = file;

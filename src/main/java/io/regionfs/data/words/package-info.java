@@ -1,7 +1,7 @@
 /**
  * Waits for words of files (decision 86). A home keeps the {@link
- * io.regionfs.data.words.WordWatches} of all hosts, and a host joins its waits for one word into one
- * of them ({@link io.regionfs.data.words.WordWaits}).
+ * io.regionfs.data.words.WordWatches} of all hosts, and a host joins its waits for one word into
+ * one of them ({@link io.regionfs.data.words.WordWaits}).
  *
  * <p>A word is read after each watch has begun, and a watch never ends silently. So no wait
  * outlasts a value that meets its condition and stays.

@@ -96,12 +96,7 @@ final class WaitingRequests {
     /** Null unless a signal or the end of the mount has come. */
     volatile @Nullable Errno interruption;
 
-    Waiting(
-        WordRequest request,
-        WordCall load,
-        WordFile file,
-        WordWaits.Wait wait,
-        Reply reply) {
+    Waiting(WordRequest request, WordCall load, WordFile file, WordWaits.Wait wait, Reply reply) {
       this.request = request;
       this.load = load;
       this.file = file;

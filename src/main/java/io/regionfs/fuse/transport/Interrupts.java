@@ -1,7 +1,9 @@
 package io.regionfs.fuse.transport;
 
 import io.regionfs.model.Errno;
+import io.regionfs.posix.processes.Processes;
 import io.regionfs.posix.processes.ThreadFate;
+import io.regionfs.posix.processes.ThreadState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -115,6 +117,30 @@ public final class Interrupts {
       }
     }
     return interruptWait(request); // it may have left its thread meanwhile
+  }
+
+  /**
+   * Ends the wait of this thread's request if its caller has had a signal that the kernel has not
+   * reported. Such a caller sleeps uninterruptibly. To be called by that thread.
+   */
+  void lookForMissedSignal(CurrentRequest thread) {
+    lookForMissedSignal(thread.unique(), thread.caller());
+  }
+
+  private void lookForMissedSignal(long request, int caller) {
+    Runnable look =
+        () -> {
+          ThreadState state =
+              waits.containsKey(request)
+                  ? Processes.stateWithoutWaitOf(caller)
+                  : ThreadState.HIDDEN;
+          if (state.isBlocked()) {
+            boolean unused = interruptWait(request);
+          } else if (!state.isAsleep() && !state.equals(ThreadState.HIDDEN)) {
+            lookForMissedSignal(request, caller);
+          }
+        };
+    Future<?> unused = clock.schedule(look, WATCH_PERIOD.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   private void watchAfter(long nanos, CurrentRequest thread, long request) {

@@ -24,6 +24,11 @@ public interface RequestSource extends AutoCloseable {
   /** The reply to that request. */
   Reply reply();
 
+  /** Whether the request waits for another thread's reply, and may have missed its INTERRUPT. */
+  default boolean mayHaveMissedSignal() {
+    return false;
+  }
+
   /** If another thread sends the reply, waits until it has done so. */
   default void settle() {}
 

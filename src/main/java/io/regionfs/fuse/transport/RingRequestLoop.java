@@ -60,11 +60,15 @@ public final class RingRequestLoop implements RequestLoop {
     for (int cpu = 0; cpu < cpus; cpu++) {
       RingRequestSources sources =
           new RingRequestSources(
-              fuse, cpu, channel.stopDescriptor(), buffers, affinity, () -> ask(mountPoint), threads);
+              fuse,
+              cpu,
+              channel.stopDescriptor(),
+              buffers,
+              affinity,
+              () -> ask(mountPoint),
+              threads);
       queues.add(sources);
-      pools.add(
-          new WorkerPool(
-              sources, handler, clock, 1, threads, "fuse-cpu" + cpu));
+      pools.add(new WorkerPool(sources, handler, clock, 1, threads, "fuse-cpu" + cpu));
     }
   }
 

@@ -178,9 +178,9 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
   }
 
   /**
-   * If a request waits for a lock or a word, another thread answers it. Until then this source cannot receive
-   * another request, because the kernel expects the reply in the entry that brought the request. A
-   * source of /dev/fuse need not wait.
+   * If a request waits for a lock or a word, another thread answers it. Until then this source
+   * cannot receive another request, because the kernel expects the reply in the entry that brought
+   * the request. A source of /dev/fuse need not wait.
    */
   @Override
   public synchronized void settle() {
@@ -199,6 +199,15 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
     if (interrupted) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /**
+   * The kernel never reports a signal that has come before the request was in the ring. Source:
+   * fuse_uring_prepare_send in fs/fuse/dev_uring.c, which ignores FR_INTERRUPTED.
+   */
+  @Override
+  public synchronized boolean mayHaveMissedSignal() {
+    return !settled && reply.settled();
   }
 
   @Override

@@ -40,6 +40,9 @@ public final class Worker implements Runnable {
         source.noted();
         pool.taken();
         handler.serve(request, source.reply());
+        if (source.mayHaveMissedSignal()) {
+          handler.interrupts().lookForMissedSignal(current);
+        }
         source.settle();
         current.end();
         told = !pool.served();

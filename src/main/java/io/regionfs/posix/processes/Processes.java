@@ -62,6 +62,17 @@ public final class Processes {
     }
   }
 
+  /** As {@link #stateOf}, without the processor time. This never waits for an exec(2). */
+  public static ThreadState stateWithoutWaitOf(int thread) {
+    String label = "\nState:\t";
+    try {
+      String status = read(Integer.toString(thread), "status");
+      return new ThreadState(status.charAt(status.indexOf(label) + label.length()), 0);
+    } catch (IOException endedOrHidden) {
+      return ThreadState.HIDDEN;
+    }
+  }
+
   /** The process of a thread; 0 if there is none. */
   public static int processOf(int thread) {
     return status(Integer.toString(thread), "Tgid:").orElse(0);
