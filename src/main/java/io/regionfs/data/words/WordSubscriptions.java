@@ -41,7 +41,6 @@ public final class WordSubscriptions implements AutoCloseable {
 
   private static final Duration BETWEEN_POLLS = Duration.ofSeconds(5);
   private static final Duration SWEEP = Duration.ofSeconds(1);
-  private static final Runnable NOTHING = () -> {};
 
   private static final class Session {
     final long token;
@@ -119,7 +118,7 @@ public final class WordSubscriptions implements AutoCloseable {
     Session session;
     synchronized (this) {
       session = sessions.computeIfAbsent(ask.getSession(), absent -> newSession());
-      if (session.subscriptions.putIfAbsent(number, NOTHING) != null) {
+      if (session.subscriptions.putIfAbsent(number, () -> {}) != null) {
         return session.token; // the call is a repeated one
       }
     }
@@ -138,7 +137,7 @@ public final class WordSubscriptions implements AutoCloseable {
   }
 
   private synchronized boolean tryKeep(Session session, long number, Runnable cancel) {
-    return session.subscriptions.replace(number, NOTHING, cancel);
+    return session.subscriptions.replace(number, cancel) != null;
   }
 
   private void cancel(Subscribe ask) {
@@ -187,7 +186,7 @@ public final class WordSubscriptions implements AutoCloseable {
         session.acknowledged += received;
         session.poll = responder;
         session.dueAt = environment.nanos() + POLL.toNanos();
-        answers.add(session.events.isEmpty() ? NOTHING : takePoll(session));
+        answers.add(session.events.isEmpty() ? () -> {} : takePoll(session));
       }
     }
     answers.forEach(Runnable::run);
@@ -198,7 +197,7 @@ public final class WordSubscriptions implements AutoCloseable {
   private Runnable takePoll(Session session) {
     RpcResponder poll = session.poll;
     if (poll == null) {
-      return NOTHING;
+      return () -> {};
     }
     session.poll = null;
     session.dueAt = environment.nanos() + BETWEEN_POLLS.toNanos();
