@@ -10,6 +10,7 @@ import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.AskDigests;
 import io.regionfs.proto.AskLoad;
 import io.regionfs.proto.Attached;
+import io.regionfs.proto.AwaitWords;
 import io.regionfs.proto.BeginPart;
 import io.regionfs.proto.Borrow;
 import io.regionfs.proto.CacheCall;
@@ -20,6 +21,7 @@ import io.regionfs.proto.CommitAppend;
 import io.regionfs.proto.CopyFrom;
 import io.regionfs.proto.EarlierAppends;
 import io.regionfs.proto.Exposure;
+import io.regionfs.proto.FindWordChange;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.InodeList;
@@ -32,6 +34,7 @@ import io.regionfs.proto.Store;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeWriteLease;
 import io.regionfs.proto.Truncate;
+import io.regionfs.proto.UseWord;
 import io.regionfs.proto.WriteLeaseEnd;
 import io.regionfs.rpc.GuardedHandler;
 import io.regionfs.store.FakeFabric;
@@ -131,6 +134,8 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setCopyFromHome(CopyFrom.getDefaultInstance()),
             HomeCallSender.to(1).setCheckAllowances(CheckAllowances.getDefaultInstance()),
             HomeCallSender.to(1).setChangeWord(ChangeWord.getDefaultInstance()),
+            HomeCallSender.to(1).setUseWord(UseWord.newBuilder().setChange(ChangeWord.getDefaultInstance())),
+            HomeCallSender.to(1).setFindWordChange(FindWordChange.getDefaultInstance()),
             HomeCallSender.to(1).setTakeOver(TakeOver.getDefaultInstance()),
             HomeCallSender.to(1).setHandOver(HandOver.getDefaultInstance()),
             HomeCallSender.to(1).setTakeNoFiles(true),
@@ -165,6 +170,7 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setSeek(Seek.getDefaultInstance()),
             HomeCallSender.to(1).setDigests(AskDigests.newBuilder().setPageBytes(4096)),
             HomeCallSender.to(1).setReturnLoan(1),
+            HomeCallSender.to(1).setUseWord(UseWord.getDefaultInstance()),
             HomeCallSender.to(1).setBorrow(Borrow.newBuilder().addInodes(1).setOpening(true)),
             HomeCallSender.to(1).setLoad(AskLoad.getDefaultInstance()),
             HomeCallSender.to(1).setFindMissing(InodeList.newBuilder().addInodes(2)),
@@ -173,6 +179,8 @@ class ReadOnlyHostTest {
       var unused = reader.ask(question);
       untried.remove(question.getCallCase());
     }
+    reader.refuses(Errno.ESTALE, HomeCallSender.to(1).setAwaitWords(AwaitWords.getDefaultInstance()));
+    untried.remove(HomeCall.CallCase.AWAIT_WORDS); // allowed, but it has no session
     untried.remove(HomeCall.CallCase.EQUAL_BACKUPS); // a question, for a host that replicates
 
     assertThat(untried).containsExactly(HomeCall.CallCase.CALL_NOT_SET);

@@ -462,7 +462,7 @@ public final class RemoteMemory implements AutoCloseable {
         wait.fail(closedFailure());
       }
       homes.environment().await(wait.outcome());
-      var unused = wait.outcome().join();
+      var unused = wait.outcome().getNow(false);
       return wait.value();
     } catch (CompletionException e) {
       throw e.getCause() instanceof FsException failure ? failure : e;

@@ -21,7 +21,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -68,7 +68,7 @@ final class RemoteWords {
   private final Environment environment;
   private final HomeClient caller;
   private final NodeId home;
-  private final Semaphore briefWaits = new Semaphore(BRIEF_WAITS);
+  private final AtomicInteger briefWaits = new AtomicInteger();
 
   @GuardedBy("this")
   private @Nullable Session current;
@@ -81,13 +81,13 @@ final class RemoteWords {
 
   /** Sends a call, which keeps its wait if few others wait at the home. */
   <T extends @Nullable Object> T send(WordCall call, Function<HomeCall.Builder, T> way) {
-    if (!call.waits() || !briefWaits.tryAcquire()) {
+    if (!call.waits() || briefWaits.getAndUpdate(n -> Math.min(BRIEF_WAITS, n + 1)) == BRIEF_WAITS) {
       return way.apply(WordMessages.message(call.withoutWait()));
     }
     try {
       return way.apply(WordMessages.message(call));
     } finally {
-      briefWaits.release();
+      briefWaits.decrementAndGet();
     }
   }
 
