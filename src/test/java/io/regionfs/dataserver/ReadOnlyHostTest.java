@@ -134,7 +134,8 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setCopyFromHome(CopyFrom.getDefaultInstance()),
             HomeCallSender.to(1).setCheckAllowances(CheckAllowances.getDefaultInstance()),
             HomeCallSender.to(1).setChangeWord(ChangeWord.getDefaultInstance()),
-            HomeCallSender.to(1).setUseWord(UseWord.newBuilder().setChange(ChangeWord.getDefaultInstance())),
+            HomeCallSender.to(1)
+                .setUseWord(UseWord.newBuilder().setChange(ChangeWord.getDefaultInstance())),
             HomeCallSender.to(1).setFindWordChange(FindWordChange.getDefaultInstance()),
             HomeCallSender.to(1).setTakeOver(TakeOver.getDefaultInstance()),
             HomeCallSender.to(1).setHandOver(HandOver.getDefaultInstance()),
@@ -179,7 +180,8 @@ class ReadOnlyHostTest {
       var unused = reader.ask(question);
       untried.remove(question.getCallCase());
     }
-    reader.refuses(Errno.ESTALE, HomeCallSender.to(1).setAwaitWords(AwaitWords.getDefaultInstance()));
+    reader.refuses(
+        Errno.ESTALE, HomeCallSender.to(1).setAwaitWords(AwaitWords.getDefaultInstance()));
     untried.remove(HomeCall.CallCase.AWAIT_WORDS); // allowed, but it has no session
     untried.remove(HomeCall.CallCase.EQUAL_BACKUPS); // a question, for a host that replicates
 

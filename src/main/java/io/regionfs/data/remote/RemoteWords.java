@@ -81,7 +81,8 @@ final class RemoteWords {
 
   /** Sends a call, which keeps its wait if few others wait at the home. */
   <T extends @Nullable Object> T send(WordCall call, Function<HomeCall.Builder, T> way) {
-    if (!call.waits() || briefWaits.getAndUpdate(n -> Math.min(BRIEF_WAITS, n + 1)) == BRIEF_WAITS) {
+    if (!call.waits()
+        || briefWaits.getAndUpdate(n -> Math.min(BRIEF_WAITS, n + 1)) == BRIEF_WAITS) {
       return way.apply(WordMessages.message(call.withoutWait()));
     }
     try {
