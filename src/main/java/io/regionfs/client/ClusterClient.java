@@ -37,6 +37,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * A program that has joined a cluster without a mount. It uses the memory of other hosts, and lends
@@ -158,7 +159,7 @@ public final class ClusterClient implements AutoCloseable {
       throws IOException {
     RpcDispatcher dispatcher = new RpcDispatcher(false, options.readOnly());
     dispatcher.connectHome(lent);
-    OwnLockUses locks = new OwnLockUses(metadata);
+    OwnLockUses locks = new OwnLockUses(metadata, Stream::empty);
     dispatcher.connectActivity(
         (request, responder) -> responder.reply(activity(request.getActivity(), locks)));
     InetSocketAddress anyPort = new InetSocketAddress(address, 0);

@@ -11,15 +11,17 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.LongPredicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
  * Tells which locks the programs of this member hold, and for what they wait. The metadata service
  * cannot tell, because a node that is alone with a file grants its locks without a report. Never
  * waits.
+ *
+ * @param words the present waits for words, one for each thread
  */
-public record OwnLockUses(MetadataClient metadata) {
+public record OwnLockUses(MetadataClient metadata, Supplier<Stream<LockUse>> words) {
   /** So many locks are listed, and as many waits, so that neither displaces the other. */
   private static final int MOST = 50;
 
@@ -31,11 +33,9 @@ public record OwnLockUses(MetadataClient metadata) {
 
   public LockUses answer(LockUseQuery query) {
     Set<Long> asked = Set.copyOf(query.getInodesList());
-    LongPredicate isAsked = inode -> asked.isEmpty() || asked.contains(inode);
     return listed(
-        metadata.ownLocks().stream()
-            .filter(one -> isAsked.test(one.file().value()))
-            .map(OwnLockUses::use));
+        Stream.concat(metadata.ownLocks().stream().map(OwnLockUses::use), words.get())
+            .filter(use -> asked.isEmpty() || asked.contains(use.getInode())));
   }
 
   /** Joins the uses that differ only in their process and age, and keeps the oldest. */

@@ -9,7 +9,6 @@ import io.regionfs.admin.MountChannel;
 import io.regionfs.admin.Platform;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Lifetimes;
-import io.regionfs.client.OwnLockUses;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
 import io.regionfs.client.Transports;
@@ -113,7 +112,7 @@ record NodeAdministration(
                             .totals()
                             .setLoadedBytes(parts.caches().loadedBytes())
                             .build()),
-                new OwnLockUses(session.metadata()),
+                session.metadata(),
                 trouble));
     dispatcher.connectActivity(own);
     var unused = peers.freshNodes(); // status needs a list also while the service is away

@@ -128,6 +128,8 @@ final class ClusterLocks {
 
   private static Locks.Use use(Used used, ByteString path) {
     LockUse use = used.use;
+    boolean isWord =
+        use.getKind() == LockUse.Kind.WORD_CHANGE || use.getKind() == LockUse.Kind.WORD_AT_LEAST;
     return new Locks.Use(
         use.getInode(),
         ActivityReport.path(path),
@@ -137,6 +139,7 @@ final class ClusterLocks {
         use.getExclusive(),
         use.getFirst(),
         use.getLast() == Long.MAX_VALUE ? null : use.getLast(),
+        isWord ? Long.toUnsignedString(use.getOperand()) : null,
         use.getCount(),
         use.getProcessesList().stream().map(Integer::longValue).toList(),
         use.hasAgeMillis() ? use.getAgeMillis() : null);

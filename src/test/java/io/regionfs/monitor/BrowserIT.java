@@ -85,7 +85,12 @@ class BrowserIT {
           .contains(
               ">90%<", ">3 MiB<", "class=\"cached named\"", "256 MiB free", "✕ failing", ">5 min<")
           .contains(">from memory<", ">from disks<", ">from origins<")
-          .contains(">41 +2<", ">exclusive fcntl, bytes 8-end<", ">7 s<", ">shared flock<")
+          .contains(
+              ">41 +2<",
+              ">exclusive fcntl, bytes 8-end<",
+              ">7 s<",
+              ">shared flock<",
+              ">word at 16 ≥ 9<")
           .contains("2 more are not shown. No answer about locks from &lt;u&gt;")
           .doesNotContain("Read/s", "<img", "<i>", "<u>", "does not answer: what you see", ">33%<");
       assertThat(html)

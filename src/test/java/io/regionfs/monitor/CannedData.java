@@ -44,8 +44,12 @@ final class CannedData implements WebPage.Source {
   private static final Locks LOCKS =
       new Locks(
           List.of(
-              new Locks.Use(5, FILE, "<i>", false, "fcntl", true, 8, null, 3, List.of(41L), 7_000L),
-              new Locks.Use(6, null, "host-1", true, "flock", false, 0, null, 1, List.of(), null)),
+              new Locks.Use(
+                  5, FILE, "<i>", false, "fcntl", true, 8, null, null, 3, List.of(41L), 7_000L),
+              new Locks.Use(
+                  6, null, "host-1", true, "flock", false, 0, null, null, 1, List.of(), null),
+              new Locks.Use(
+                  6, null, "host-1", true, "word_at_least", false, 16, 23L, "9", 1, List.of(), 0L)),
           2,
           List.of("<u>"));
 

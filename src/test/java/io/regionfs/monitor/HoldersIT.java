@@ -22,10 +22,22 @@ import java.util.Objects;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** {@code region} and {@code top} show who holds a lock, and who waits. */
+/** {@code region} and {@code top} show who holds a lock, and who waits for it or for a word. */
 @SuppressWarnings("try") // closing a cluster waits
 @Tag("full")
 class HoldersIT {
+  /** Makes the call of regionfs.h with an operation, a value and an operand, on the second word. */
+  private static final String WORD_CALL =
+      """
+      import fcntl, os, struct, sys
+      operation, value, operand = map(int, sys.argv[2:])
+      call = struct.pack("IIQQQqQQII", operation, 0, 8, value, operand, 2**63 - 1, 0, 0, 0, 0)
+      fcntl.ioctl(os.open(sys.argv[1], os.O_RDWR), 0xC04072A0, bytearray(call))
+      """;
+
+  private static final int ADD = 3;
+  private static final int WAIT_AT_LEAST = 6;
+
   /** Has its lock until its input ends. */
   private static Process flock(ClusterFixture mounts, Path file) throws IOException {
     return mounts.shell.startWithInput("flock", "--no-fork", file, "cat");
@@ -94,6 +106,15 @@ class HoldersIT {
       awaitUses(mounts, here, "two holds");
       end(waiter);
       awaitUses(mounts, here);
+
+      Path words = Files.write(two.resolve("words"), new byte[16]);
+      Process sleeper = mounts.shell.start("python3", "-c", WORD_CALL, words, WAIT_AT_LEAST, 0, 2);
+      awaitUses(mounts, words, "two waits");
+      assertThat(mounts.regionfs("region", one.resolve("words")).succeeded().out())
+          .containsPattern("waits: +two, process " + sleeper.pid() + ": word at 8 >= 2, for ");
+      mounts.shell.run("python3", "-c", WORD_CALL, one.resolve("words"), ADD, 2, 0).succeeded();
+      assertThat(sleeper.waitFor()).isZero();
+      awaitUses(mounts, words);
       mounts.end(two);
       mounts.end(one);
     }

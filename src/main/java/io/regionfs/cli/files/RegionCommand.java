@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
       "Show which hosts have a file's bytes, and who holds its locks.",
       "%nShows the file's home, parts, copies, seal and health, its size, and how much of its"
           + " memory is registered for remote access. If you may read the file, it also lists the programs"
-          + " of all hosts that hold a lock on it, or wait.",
+          + " of all hosts that hold a lock on it, or wait for a lock or a word.",
       "%nIn JSON, 'layout' has the version, the parts and the health: well, degraded, away or"
           + " lost. 'seal.cachedAt' names the hosts that have cached all of a sealed file.%n"
     },

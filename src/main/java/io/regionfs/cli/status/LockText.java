@@ -45,7 +45,7 @@ public final class LockText {
             text("PROCESS"),
             text("STATE"),
             number("FOR").optional(1),
-            text("LOCK"),
+            text("LOCK OR WORD"),
             text("FILE"));
     for (Locks.Use use : uses) {
       table.row(
@@ -86,6 +86,10 @@ public final class LockText {
   }
 
   private static String what(Locks.Use use) {
+    if (use.operand() != null) {
+      String relation = use.kind().equals("word_at_least") ? " >= " : " != ";
+      return "word at " + use.first() + relation + use.operand();
+    }
     String lock = (use.exclusive() ? "exclusive " : "shared ") + use.kind();
     return use.first() == 0 && use.last() == null
         ? lock

@@ -206,7 +206,8 @@ function showPersisted(directories, now) {
   ]);
 }
 
-function lockText({kind, exclusive, first, last}) {
+function lockText({kind, exclusive, first, last, operand}) {
+  if (operand !== null) return `word at ${first} ${kind === 'word_at_least' ? '≥' : '≠'} ${operand}`;
   const lock = `${exclusive ? 'exclusive' : 'shared'} ${kind}`;
   return first === 0 && last === null ? lock : `${lock}, bytes ${first}-${last ?? 'end'}`;
 }
@@ -222,7 +223,7 @@ function showLocks({uses, omitted, silent}) {
     ['Host', (use) => use.host],
     ['Process', processes],
     ['State', (use) => (use.waits ? 'waits' : 'holds')],
-    ['Lock', lockText],
+    ['Lock or word', lockText],
     ['For', (use) => (use.ageMillis === null ? null : Format.age(use.ageMillis / 1000))],
   ]);
   const gaps = [
