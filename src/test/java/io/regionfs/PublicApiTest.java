@@ -59,6 +59,8 @@ class PublicApiTest {
     }
     assertThat(Files.readString(Path.of("docs/library.md")))
         .contains("<version>" + version() + "</version>", "regionfs-" + version() + "-all.jar");
+    assertThat(Files.readAllLines(Path.of("src/main/python/pyproject.toml")))
+        .contains("version = \"" + version() + "\"");
   }
 
   private static String version() throws IOException {
