@@ -76,6 +76,9 @@ change() {
   regionfs quota set $mnt/data --files 100
   regionfs quota check
   regionfs refresh $mnt/data/open/file
+  regionfs counter $mnt/tickets
+  regionfs wait $mnt/tickets
+  regionfs barrier $mnt/barrier 1
   regionfs save $mnt/data out/archive.tar
   mkdir $mnt/loaded out/restored
   regionfs load out/archive.tar $mnt/loaded

@@ -43,6 +43,9 @@ import io.regionfs.cli.process.LogLayout;
 import io.regionfs.cli.status.HostCommand;
 import io.regionfs.cli.status.StatusCommand;
 import io.regionfs.cli.status.TopCommand;
+import io.regionfs.cli.sync.BarrierCommand;
+import io.regionfs.cli.sync.CounterCommand;
+import io.regionfs.cli.sync.WaitCommand;
 import io.regionfs.cli.up.AgentCommand;
 import io.regionfs.cli.up.DownCommand;
 import io.regionfs.cli.up.RunCommand;
@@ -84,7 +87,8 @@ import picocli.CommandLine.UnmatchedArgumentException;
     exitCodeList = {
       "0:success",
       "1:failure; the last line on stderr has the cause and the remedy",
-      "2:wrong command line"
+      "2:wrong command line",
+      "3:barrier, counter or wait has timed out, or the barrier is broken"
     },
     footer = {
       "%nExamples:",
@@ -123,6 +127,8 @@ public final class Main implements Runnable {
               PersistCommand.class,
               GenerationsCommand.class,
               LoadCommand.class),
+          CommandGroup.of(
+              "Coordinate tasks", BarrierCommand.class, CounterCommand.class, WaitCommand.class),
           CommandGroup.of(
               "Cache data sets",
               CacheCommand.class,
