@@ -1,30 +1,23 @@
 // Hands buffers from one host to another: handover producer|consumer FILE ROUNDS
 #include <err.h>
 #include <fcntl.h>
+#include <regionfs.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
-// A flag is one byte, because a word may arrive in parts.
-static struct { unsigned char buffer[1 << 20]; volatile unsigned char filled, emptied; } *shared;
+static struct layout { unsigned char buffer[1 << 20]; uint64_t filled, emptied; } *shared;
 static int fd;
 
-static void refresh(void) {
-  if (fgetxattr(fd, "user.regionfs.refresh", NULL, 0) < 0) err(1, "refresh");
+// Whoever sees the new count also sees all earlier stores into the buffer.
+static void count(size_t word) {
+  if (regionfs_add(fd, word, 1, NULL) < 0) errx(1, "add: %s", regionfs_strerror(fd, errno));
 }
 
-// Whoever acquires this value of the flag also sees all earlier stores.
-static void release(volatile unsigned char *flag, unsigned char value) {
-  if (msync(shared, sizeof *shared, MS_SYNC) < 0) err(1, "msync");
-  *flag = value;
-  if (msync(shared, sizeof *shared, MS_SYNC) < 0) err(1, "msync");
-}
-
-static void acquire(volatile unsigned char *flag, unsigned char value) {
-  while (*flag != value) usleep(200), refresh();
-  refresh(); // the flag's page may be newer than the others
+static void await(size_t word, int least) {
+  if (regionfs_wait_at_least(fd, word, least, regionfs_deadline(60), NULL) < 0) errx(1, "wait: %s", regionfs_strerror(fd, errno));
 }
 
 int main(int argc, char **argv) {
@@ -36,13 +29,13 @@ int main(int argc, char **argv) {
   for (int round = 1; round <= atoi(argv[3]); round++) {
     if (strcmp(argv[1], "producer") == 0) {
       memset(shared->buffer, round, sizeof shared->buffer);
-      release(&shared->filled, round);
-      acquire(&shared->emptied, round);
+      count(offsetof(struct layout, filled));
+      await(offsetof(struct layout, emptied), round);
     } else {
-      acquire(&shared->filled, round);
+      await(offsetof(struct layout, filled), round);
       for (size_t i = 0; i < sizeof shared->buffer; i++)
         if (shared->buffer[i] != round % 256) errx(1, "round %d: byte %zu is old", round, i);
-      release(&shared->emptied, round);
+      count(offsetof(struct layout, emptied));
     }
   }
 }

@@ -2,39 +2,25 @@
 import mmap
 import os
 import sys
-import time
+
+import regionfs
 
 BUFFER = 1 << 20
-FILLED, EMPTIED = BUFFER, BUFFER + 1  # a flag is one byte, because a word may arrive in parts
 
 role, path, rounds = sys.argv[1:]
 fd = os.open(path, os.O_RDWR | os.O_CREAT, 0o666)
-os.ftruncate(fd, BUFFER + 2)
-shared = mmap.mmap(fd, 0)
-
-
-def release(flag: int, value: int) -> None:
-    """Whoever acquires this value of the flag also sees all earlier stores."""
-    shared.flush()
-    shared[flag] = value
-    shared.flush()
-
-
-def acquire(flag: int, value: int) -> None:
-    while shared[flag] != value:
-        time.sleep(0.0002)
-        os.getxattr(fd, "user.regionfs.refresh")
-    os.getxattr(fd, "user.regionfs.refresh")  # the flag's page may be newer than the others
-
+os.ftruncate(fd, BUFFER + 16)
+buffer = mmap.mmap(fd, BUFFER)
+filled, emptied = regionfs.Word(fd, BUFFER), regionfs.Word(fd, BUFFER + 8)
 
 for number in range(1, int(rounds) + 1):
-    turn = number % 256
+    content = bytes([number % 256]) * BUFFER
     if role == "producer":
-        shared[:BUFFER] = bytes([turn]) * BUFFER
-        release(FILLED, turn)
-        acquire(EMPTIED, turn)
+        buffer[:] = content
+        filled.add(1)  # whoever sees the new count also sees all earlier stores into the buffer
+        emptied.wait_at_least(number, timeout=60)
     else:
-        acquire(FILLED, turn)
-        if shared[:BUFFER] != bytes([turn]) * BUFFER:
+        filled.wait_at_least(number, timeout=60)
+        if buffer[:] != content:
             sys.exit(f"round {number}: the buffer has old bytes")
-        release(EMPTIED, turn)
+        emptied.add(1)

@@ -1,6 +1,7 @@
 package io.regionfs.manual;
 
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.cluster.Bindings;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.Shell;
 import java.io.IOException;
@@ -9,9 +10,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Runs the hand-over and the barrier of docs/examples, which check each byte that they get. */
+/** Runs the programs of docs/examples that wait for each other. They check what they get. */
 public final class RacingExamples {
   private static final Path EXAMPLES = Shell.TOP.resolve("docs/examples");
+  private static final Path WITH_FLAGS = Shell.TOP.resolve("src/test/resources/flags");
   private static final int ROUNDS = Rounds.of(20, 600);
 
   private final ClusterFixture cluster;
@@ -32,16 +34,54 @@ public final class RacingExamples {
    * @param directory relative to the mounts
    */
   public void race(String directory) throws Exception {
-    Object[][] handOver = {inC("handover"), inPython("handover")};
-    Object[][] barrier = {inC("barrier"), inPython("barrier")};
+    race(
+        directory + "/words-",
+        new Object[][] {inC("handover"), inPython(EXAMPLES, "handover")},
+        new Object[][] {inC("barrier"), inPython(EXAMPLES, "barrier")});
+  }
+
+  /** The same with programs that use no atomic operations, but flags in their mappings. */
+  public void raceWithFlags(String directory) throws Exception {
+    Object[] handOver = inPython(WITH_FLAGS, "handover");
+    Object[] barrier = inPython(WITH_FLAGS, "barrier");
+    race(
+        directory + "/flags-",
+        new Object[][] {handOver, handOver},
+        new Object[][] {barrier, barrier});
+  }
+
+  /** Returns what the leader prints. */
+  String workOffAQueue(int tasks) throws Exception {
+    Object[] program = inPython(EXAMPLES, "work_queue");
+    List<Process> workers = new ArrayList<>();
+    for (int host = 1; host <= 3; host++) {
+      Object[] role = {"worker", cluster.mnt(host).resolve("tasks")};
+      workers.add(cluster.start(host, Shell.words(role, program)));
+    }
+    Object[] role = {"leader", cluster.mnt(2).resolve("tasks"), workers.size(), tasks};
+    String said = cluster.exec(2, Shell.words(role, program)).succeeded().out();
+    Shell.awaitSuccess(workers);
+    return said;
+  }
+
+  void publishWeights() throws Exception {
+    Object[] program = inPython(EXAMPLES, "weights");
+    Shell.awaitSuccess(
+        List.of(
+            start(2, program, "weights", "reader"),
+            start(3, program, "weights", "reader"),
+            start(1, program, "weights", "trainer")));
+  }
+
+  private void race(String prefix, Object[][] handOver, Object[][] barrier) throws Exception {
     for (int producer = 0; producer < handOver.length; producer++) {
-      String file = create(directory + "/buffer-" + producer);
+      String file = create(prefix + "buffer-" + producer);
       Shell.awaitSuccess(
           List.of(
               start(1 + producer, handOver[producer], file, "producer"),
               start(3, handOver[1 - producer], file, "consumer")));
     }
-    String file = create(directory + "/table");
+    String file = create(prefix + "table");
     List<Process> ranks = new ArrayList<>();
     for (int rank = 0; rank < 4; rank++) {
       ranks.add(start(3 - rank % 3, barrier[rank % 2], file, rank, 4));
@@ -61,13 +101,10 @@ public final class RacingExamples {
   }
 
   private Object[] inC(String name) throws Exception {
-    Path program = built.resolve(name);
-    Path source = EXAMPLES.resolve(name + ".c");
-    cluster.shell.run("cc", "-Wall", "-Werror", "-O2", "-o", program, source).succeeded();
-    return new Object[] {program};
+    return Bindings.inC(cluster.shell, EXAMPLES.resolve(name + ".c"), built);
   }
 
-  private static Object[] inPython(String name) {
-    return new Object[] {"python3", EXAMPLES.resolve(name + ".py")};
+  private static Object[] inPython(Path directory, String name) {
+    return Bindings.inPython(directory.resolve(name + ".py"));
   }
 }

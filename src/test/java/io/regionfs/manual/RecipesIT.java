@@ -3,6 +3,7 @@ package io.regionfs.manual;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
+import io.regionfs.testing.cluster.Bindings;
 import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
 import java.io.IOException;
@@ -64,8 +65,12 @@ class RecipesIT extends SharedCluster {
   private void run(ManualScript recipe, Path root) throws Exception {
     Path directory = Files.createTempDirectory(root, "recipe");
     String prelude =
-        "host=1; regionfs() { '%s' exec $host -- '%s' \"$@\"; }"
-            .formatted(Shell.TOP.resolve("scripts/cluster"), Shell.REGIONFS);
+        "host=1; regionfs() { '%s' exec $host -- '%s' \"$@\"; }; export PYTHONPATH='%s' %s"
+            .formatted(
+                Shell.TOP.resolve("scripts/cluster"),
+                Shell.REGIONFS,
+                Bindings.PYTHON,
+                "PYTHONDONTWRITEBYTECODE=1");
     recipe.withLines(onThisCluster(recipe.lines(), root)).run(cluster.shell, directory, prelude);
   }
 

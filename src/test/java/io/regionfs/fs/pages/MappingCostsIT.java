@@ -48,7 +48,9 @@ class MappingCostsIT extends SharedCluster {
       System.out.print(result.out());
       result.succeeded();
     }
-    new RacingExamples(cluster, built).race(name);
+    RacingExamples examples = new RacingExamples(cluster, built);
+    examples.raceWithFlags(name);
+    examples.race(name);
   }
 
   @Test
