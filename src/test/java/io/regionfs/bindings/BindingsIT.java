@@ -1,0 +1,54 @@
+package io.regionfs.bindings;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.regionfs.testing.Rounds;
+import io.regionfs.testing.cluster.Bindings;
+import io.regionfs.testing.cluster.CommonCluster;
+import io.regionfs.testing.cluster.Shell;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The bindings on a cluster without faults. */
+class BindingsIT extends CommonCluster {
+  @Test
+  void racingProgramsLoseAndRepeatNothing(@TempDir Path scratch) throws Exception {
+    try (SyncRace race = new SyncRace(cluster, scratch)) {
+      race.start();
+      race.finish();
+    }
+  }
+
+  @Test
+  void allPartiesOfARoundGetTheSameVerdict(@TempDir Path scratch) throws Exception {
+    int rounds = Rounds.of(100, 1500);
+    try (SyncRace race = new SyncRace(cluster, scratch)) {
+      assertThat(race.verdicts(rounds))
+          .hasSize(rounds)
+          .allSatisfy(round -> assertThat(round).containsOnly(round.get(0)));
+    }
+  }
+
+  @Test
+  void theModuleAndTheHeaderFollowMultiprocessing(@TempDir Path scratch) throws Exception {
+    behave(scratch, "Words", "Barriers", "Queues");
+  }
+
+  @Test
+  @Tag("full")
+  void theCommandsCountWaitAndMeet(@TempDir Path scratch) throws Exception {
+    behave(scratch, "Commands");
+  }
+
+  private void behave(Path scratch, Object... classes) throws Exception {
+    Files.setAttribute(scratch, "unix:mode", 0755);
+    Object racer = Bindings.inC(cluster.shell, SyncRace.PROGRAMS.resolve("racer.c"), scratch)[0];
+    Object[] program = Bindings.inPython(SyncRace.PROGRAMS.resolve("behaviour.py"));
+    Object[] arguments =
+        Shell.words(classes, cluster.mnt(1), cluster.mnt(2), racer, Shell.REGIONFS);
+    cluster.exec(2, Shell.words(arguments, program)).succeeded();
+  }
+}

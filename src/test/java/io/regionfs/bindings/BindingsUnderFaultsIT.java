@@ -1,0 +1,55 @@
+package io.regionfs.bindings;
+
+import static io.regionfs.testing.Polling.await;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import io.regionfs.posix.HostFeature;
+import io.regionfs.posix.HostFeatures;
+import io.regionfs.testing.cluster.ClusterFixture;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Racing programs get no error, and lose and repeat nothing. Host 1 is their files' home. */
+@Tag("full")
+@SuppressWarnings("try") // the fixture may be interrupted
+class BindingsUnderFaultsIT {
+  /** Connections break in this time, but leases and locks stay. */
+  private static final Duration CUT = Duration.ofSeconds(5);
+
+  @Test
+  void linksAreCut(@TempDir Path scratch) throws Exception {
+    try (ClusterFixture cluster = new ClusterFixture(3);
+        SyncRace race = new SyncRace(cluster, scratch)) {
+      race.start();
+      for (int host : List.of(2, 1, 3)) {
+        cluster.cluster("cut", host).succeeded();
+        Thread.sleep(CUT.toMillis());
+        cluster.cluster("heal", host).succeeded();
+        race.awaitProgress();
+      }
+      race.finish();
+    }
+  }
+
+  @Test
+  void nodesRestartAndCrash(@TempDir Path scratch) throws Exception {
+    assumeThat(HostFeatures.ofThisProcess().has(HostFeature.RESEND)).as("restarts").isTrue();
+    try (ClusterFixture cluster = new ClusterFixture(3, 1, "-o", "restart");
+        SyncRace race = new SyncRace(cluster, scratch)) {
+      race.start();
+      for (int host : List.of(2, 1)) {
+        cluster.regionfs("restart", cluster.mnt(host)).succeeded();
+        race.awaitProgress();
+        ProcessHandle node = ProcessHandle.of(cluster.pid(host)).orElseThrow();
+        node.destroyForcibly();
+        await("the node has ended", () -> !node.isAlive());
+        race.awaitProgress();
+      }
+      race.finish();
+    }
+  }
+}
