@@ -28,6 +28,10 @@ import sys
 import time
 from typing import Callable, Iterator
 
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../src/main/python"))
+import regionfs
+
 PAGE = 4096
 BLOCKS = 32
 BLOCK_SPACING = 4 * PAGE
@@ -43,6 +47,7 @@ REGISTER_SECONDS, TURN_SECONDS = 20, 5
 SIGNAL_SECONDS = 0.7
 # An append that may be killed is killed after this time.
 KILL_SECONDS = 1.5
+BARRIER_SECONDS = 3
 # A large record repeats its sum of 64 bytes so often: from 16 KiB to nearly 1 MiB. Those of all programs fit the quota.
 LEAST_SUMS, MOST_SUMS, SUMS_OF_PROGRAM = 257, 16_000, 128_000
 
@@ -251,6 +256,52 @@ def add_under_lock(file, add, lock):
     except OSError as error:
         end("unknown" if wrote else "refused", name_of(error), *wrote)
         return False
+
+
+def atomic() -> Iterator[None]:
+    """Adds to the word to which the library's programs add."""
+    file = File(os.O_RDWR)
+    while True:
+        begin("add")
+        try:
+            end("done", regionfs.Word(file.open(), 0).add(1) + 1)
+        except OSError as error:
+            end("refused" if file.fd is None else "unknown", name_of(error))
+            file.close()
+        yield
+
+
+class TicketWord(regionfs.Word):
+    """Remembers what a barrier's arrival has found, which names its round."""
+
+    def _perform(self, operation: int, *arguments: int) -> object:
+        call = super()._perform(operation, *arguments)
+        if operation == regionfs._ADD_AND_WAIT:
+            self.ticket = call.old
+        return call
+
+
+def barrier() -> Iterator[None]:
+    """Meets the programs of all hosts, and resets the barrier if it is broken."""
+    file = File(os.O_RDWR)
+    while True:
+        begin("meet", hosts)
+        arriving = False
+        try:
+            fresh = file.fd is None
+            shared = regionfs.Barrier(file.open(), 0, hosts)
+            word = shared._word = TicketWord(file.open(), 0)
+            if fresh or shared.broken:  # after an error, its last arrival may still count
+                shared.reset()
+            arriving = True
+            index = shared.wait(BARRIER_SECONDS)
+            end("done", "passed", word.ticket // hosts, index)
+        except regionfs.BrokenBarrierError:
+            end("done", "broken", word.ticket // hosts)
+        except OSError as error:
+            end("unknown" if arriving else "refused", name_of(error))
+            file.close()
+        yield
 
 
 def mapped():
@@ -578,6 +629,8 @@ KINDS = {
     "names": names,
     "registers": registers,
     "counter": counter,
+    "atomic": atomic,
+    "barrier": barrier,
     "mapped": mapped,
     "unheld": unheld,
     "fill": fill,

@@ -46,6 +46,22 @@ class CheckTest {
   }
 
   @Test
+  void allPartiesOfARoundPassOrNone() {
+    Check check = new BarrierCheck();
+    Call first = call(1, 0, "meet 2", "DONE passed 7 0");
+    assertThat(check.findings(List.of(first, call(2, 1, "meet 2", "DONE passed 7 1")))).isEmpty();
+    assertThat(check.findings(List.of(first, call(2, 1, "meet 2", "UNKNOWN EIO")))).isEmpty();
+    for (Call wrong :
+        List.of(
+            call(2, 1, "meet 2", "DONE broken 7"),
+            call(2, 1, "meet 2", "DONE passed 7 0"),
+            call(2, 9, "meet 2", "DONE passed 7 1"),
+            call(2, 9, "meet 2", "UNKNOWN EIO"))) {
+      assertThat(check.findings(List.of(first, wrong))).as(wrong.toString()).hasSize(1);
+    }
+  }
+
+  @Test
   void smallFilesHaveTheirBytesUntilTheyAreRemoved() {
     List<Call> calls =
         List.of(

@@ -42,7 +42,7 @@ final class Crew {
     List<LibraryHost> libraries = job.work().isOfLibrary() ? cluster.libraries() : List.of();
     int writers = cluster.hosts() + libraries.size();
     started++;
-    for (int host = 1; host <= cluster.hosts() && job.work().isOfMounts(); host++) {
+    for (int host = 1; host <= cluster.hosts(); host++) {
       Path ledger = ledger(job, host);
       Path errors = ledger.resolveSibling(ledger.getFileName() + ".err");
       Worker worker = Worker.process(ProgramUser.running(command(job, host, writers)), errors);

@@ -14,7 +14,8 @@ enum Work {
   COUNTER("counts under a lock"),
   MAPPED("counts in a mapping under a lock"),
   UNHELD("words stored in a mapping without a descriptor, and read"),
-  ATOMIC("atomic additions to a region"),
+  ATOMIC("atomic additions to a word"),
+  BARRIER("arrivals at a barrier"),
   ORIGIN("reads of a cache whose origin changes"),
   SEALED("sealed files published and read"),
   CACHED("reads and changes of files that hosts cache"),
@@ -46,6 +47,7 @@ enum Work {
       case NAMES -> new NameCheck();
       case REGISTERS -> new RegisterCheck();
       case COUNTER, MAPPED, ATOMIC -> new CounterCheck();
+      case BARRIER -> new BarrierCheck();
       case SEALED, PERSISTED, REFUSED -> new SealedCheck();
       case CACHED -> new CachedCheck();
       case ORIGIN -> new OriginCheck();
@@ -67,11 +69,6 @@ enum Work {
     return "chaos.d/"
         + (EnumSet.of(ORIGIN, SEALED, CACHED, PERSISTED).contains(this) ? word() : "worker")
         + ".py";
-  }
-
-  /** Whether programs do it through mounts. */
-  boolean isOfMounts() {
-    return this != ATOMIC;
   }
 
   /** Whether programs do it through the library, in the same file. */
