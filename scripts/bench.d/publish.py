@@ -17,6 +17,7 @@ from typing import Any
 
 import chart
 import memory_page
+import sync_page
 import training_page
 import transfer_pages
 from page_text import mean_and_worst, number, table, times
@@ -283,7 +284,7 @@ def features(rows: Sequence[Row]) -> list[str]:
     by_note: dict[str, list[list[str]]] = {"": []}
     for row in rows:
         has_table = "peer" in row.values or (
-            row.name.startswith(("uses_", "training_", "memory_", *transfer_pages.PREFIXES))
+            row.name.startswith(("uses_", "training_", "memory_", "sync_", *transfer_pages.PREFIXES))
             and not row.name.endswith("_beside_c"))
         if not has_table and (row.missed or row.name in ALWAYS_SHOWN):
             by_note.setdefault(section_of(row.name).note, []).append([row.label, row.result()])
@@ -302,7 +303,7 @@ def machines(parts: Parts) -> str:
 def overview(figures: Figures, groups: Groups) -> str:
     return "\n\n".join([
         summary(groups), *training_page.section(figures), *transfer_pages.latency(figures), *transfer_pages.untuned(figures),
-        *memory_page.section(figures)])
+        *memory_page.section(figures), *sync_page.section(figures)])
 
 
 def details(figures: Figures, rows: Sequence[Row], parts: Parts) -> str:

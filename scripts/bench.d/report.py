@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 import jobs_report
+import sync_report
 import training_report
 import transfer_report
 from rows import DELAYS, MEMORY, PEERS, SCALING, SCALING_HOSTS, USES, WITHOUT_TARGET, WORKLOADS, memory_row
@@ -663,6 +664,7 @@ for microseconds in DELAYS:
     for name in MEMORY:
         if os.path.exists(path(f"memory-{microseconds}/{name}.done")):
             memory(name, microseconds)
+figures.update(sync_report.report(Path(out), median_of))
 figures.update(transfer_report.report(Path(out), median_of))
 if there("mapping.scan"):
     mapping()

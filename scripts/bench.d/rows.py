@@ -74,6 +74,15 @@ def memory_row(program: str, delay: int) -> str:
     return f"memory_{program}_{delay}us" if delay else f"memory_{program}"
 
 
+# The label of each row, and that of the way without atomic operations.
+SYNC = {
+    "add": ("add to a counter", "a small append"),
+    "barrier": ("a barrier of three", "`pwrite` and `pread`"),
+    "waiters": ("two programs wait for a second", "they sleep"),
+    "queue_small": ("a queue's item of 64 B", ""),
+    "queue_large": ("a queue's item of 64 KiB", ""),
+    "handover": ("hand over 64 KiB in a mapping", "under `flock`")}
+
 LATENCY = {
     "read_4k": "`read` of 4 KiB",
     "read_1m": "`read` of 1 MiB",
@@ -246,6 +255,7 @@ SECTIONS = (
         "truncate_1TiB": "truncate a file to 1 TiB",
         "idle_node": "memory of an idle node"}),
     Section("arrays", "Shared arrays", ARRAYS),
+    Section("sync", "Counting, waiting and meeting", {f"sync_{row}": label for row, (label, _) in SYNC.items()}),
     *(Section(f"memory_{row}", "Remote memory", {f"memory_{row}": label, f"memory_{row}_wire": label})
       for row, label in MEMORY.items()),
     *(Section(f"memory_{row}_{delay}us", "Remote memory", {memory_row(row, delay): label})
