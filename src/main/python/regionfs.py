@@ -5,14 +5,14 @@
     ticket = regionfs.Word(fd, 0).add(1)
     regionfs.Barrier(fd, 8, parties=4).wait()
 
-Each object lives in the file, at an offset that is a multiple of 8. Set the file's size first. Zeros are the initial state, so all
-programs construct an object in the same way. Never store into its bytes through a mapping.
+Each object lives in the file, at an offset that is a multiple of 8. Set the file's size first. Zeros are the initial state, so
+all programs construct an object in the same way. Never store into its bytes through a mapping.
 
-`fd` is a descriptor or a file object, which the caller keeps open. Threads and forked children may share an object. Other processes
-open the file and construct their own.
+`fd` is a descriptor or a file object, which the caller keeps open. Threads and forked children may share an object. Other
+processes open the file and construct their own.
 
-Each call is an acquire for this host's mappings of the file, and each change is also a release. So whoever sees a change of a word
-also sees what its author has stored into that file before. Flush a buffered file object yourself.
+Each call is an acquire for this host's mappings of the file, and each change is also a release. So whoever sees a change of a
+word also sees what its author has stored into that file before. Flush a buffered file object yourself.
 
 Timeouts are in seconds, and None waits forever. A wait releases the GIL, and lets signal handlers run.
 Failures are OSErrors. The header regionfs.h defines the calls, and the layout of a barrier.
@@ -30,7 +30,7 @@ import struct
 import threading
 import time
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from threading import BrokenBarrierError
 from typing import NoReturn, Protocol
@@ -316,8 +316,8 @@ class Event:
 class _FileLock:
     """Excludes threads and processes from a word, also those that share a descriptor. It ends with its holder.
 
-    A lock of lockf() would end when any thread closes the file. So this is a lock of an open file description, which is opened for
-    this purpose. A forked child closes its copy, which would keep the lock of a killed parent.
+    A lock of lockf() would end when any thread closes the file. So this is a lock of an open file description, which is opened
+    for this purpose. A forked child closes its copy, which would keep the lock of a killed parent.
     """
 
     _all: weakref.WeakSet[_FileLock] = weakref.WeakSet()
@@ -326,7 +326,7 @@ class _FileLock:
     def __init__(self, word: Word) -> None:
         self._word = word
         self._threads = threading.Lock()
-        self._own: tuple[int, weakref.finalize[[int], _FileLock]] | None = None
+        self._own: tuple[int, Callable[[], object]] | None = None
         with self._no_fork:
             self._all.add(self)
 
@@ -351,8 +351,9 @@ class _FileLock:
         if not self._own:
             with self._no_fork:
                 fd = os.open(f"/proc/self/fd/{self._word._fileno()}", os.O_WRONLY)
-                self._own = fd, weakref.finalize(self, os.close, fd)
-                self._own[1].atexit = False  # another handler of the exit may still use it
+                close = weakref.finalize(self, os.close, fd)
+                close.atexit = False  # another handler of the exit may still use the lock
+                self._own = fd, close
         return self._own[0]
 
     def _set(self, fd: int, kind: int) -> None:
@@ -381,8 +382,8 @@ class Queue:
     """
 
     # Three words come first: the number of puts, the number of gets, and the two sizes. Each slot has a length and an item.
-    # A producer fills the next slot under the lock, and then counts its put. A consumer reads the oldest slot, and then counts its
-    # get by compare-and-swap. If that succeeds, no producer can have reused the slot, so consumers need no lock.
+    # A producer fills the next slot under the lock, and then counts its put. A consumer reads the oldest slot, and then counts
+    # its get by compare-and-swap. If that succeeds, no producer can have reused the slot, so consumers need no lock.
     _HEAD_BYTES = 3 * _WORD_BYTES
     _LENGTH = struct.Struct("Q")
     _FIRST_READ_BYTES = 16384
