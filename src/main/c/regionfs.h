@@ -104,7 +104,7 @@ static inline const char *regionfs_strerror(int fd, int error) {
     case ENOTTY: return "the file's mount runs a RegionFS before 0.10.0: upgrade it";
     case EOPNOTSUPP: return "RegionFS refuses atomic operations on this file: the log of its mount says why";
     case EINVAL: return "invalid argument: a word's offset must be a multiple of 8, and the file must reach beyond the word";
-    case EBADF: return "the descriptor is closed, or is not open for writing";
+    case EBADF: return "the descriptor is closed, or is not open for reading and writing";
     case ETIMEDOUT: return "the deadline has passed";
     case ECANCELED: return "the barrier is broken: a party has timed out, or has aborted or reset it";
     default: return strerror(error);

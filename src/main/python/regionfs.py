@@ -70,7 +70,7 @@ _CAUSES = {
     errno.ENOTTY: "the file's mount runs a RegionFS before 0.10.0: upgrade it",
     errno.EOPNOTSUPP: "RegionFS refuses atomic operations on this file: the log of its mount says why",
     errno.EINVAL: "the word is beyond the end of the file: set the file's size first",
-    errno.EBADF: "the descriptor is closed, or is not open for writing",
+    errno.EBADF: "the descriptor is closed, or is not open for reading and writing",
     errno.ETIMEDOUT: "the timeout has passed"}
 
 
@@ -350,7 +350,7 @@ class _FileLock:
     def _open(self) -> int:
         if not self._own:
             with self._no_fork:
-                fd = os.open(f"/proc/self/fd/{self._word._fileno()}", os.O_WRONLY)
+                fd = os.open(f"/proc/self/fd/{self._word._fileno()}", os.O_RDWR)
                 close = weakref.finalize(self, os.close, fd)
                 close.atexit = False  # another handler of the exit may still use the lock
                 self._own = fd, close

@@ -109,7 +109,7 @@ class Words(OnFile):
             self.assertRaisesRegex(OSError, "not a regular file in a RegionFS mount", Word(foreign, 0).load)
             self.assertRaisesRegex(OSError, "RegionFS mount", Queue, foreign, 0, 1)
             self.assertIn("RegionFS mount", self.start(*IN_C, "count", foreign.name, 1).communicate()[1])
-            self.assertRaisesRegex(OSError, "not open for writing", Word(read_only, 0).add, 1)
+            self.assertRaisesRegex(OSError, "not open for reading and writing", Word(read_only, 0).add, 1)
         self.assertRaisesRegex(OSError, "beyond the end", Word(self.other, 4096).load)
         self.assertRaisesRegex(ValueError, "multiple of 8", Word, self.other, 4)
         self.assertRaises(ValueError, Word(self.other, 0).swap, 2**64)
