@@ -15,6 +15,8 @@ sys.path.insert(0, str(HERE.parents[1] / "src/main/python"))
 from sync_programs import PROGRAMS  # noqa: E402 (it imports regionfs)
 
 CLUSTER, ROUNDS, REDIS_ADDRESS, DIRECTORY, REDIS_PID, *DAEMON_PIDS = sys.argv[1:]
+# Until the servers have freed the last program's file.
+SETTLE_SECONDS = 0.5
 
 
 class Rank:
@@ -49,6 +51,7 @@ def measure(hosts: dict[int, Rank], name: str, number: int) -> dict[str, float]:
     ranks, servers = [hosts[host] for host in program.hosts], [REDIS_PID] if name.endswith(".redis") else DAEMON_PIDS
     ask([hosts[1]], "create", name, number)
     ask(ranks, "open", name, number)
+    time.sleep(SETTLE_SECONDS)
     before = processor_seconds(servers)
     answers = ask(ranks, "run", name, number)
     served = processor_seconds(servers) - before

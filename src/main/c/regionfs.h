@@ -102,7 +102,7 @@ static inline const char *regionfs_strerror(int fd, int error) {
     return "the file is not a regular file in a RegionFS mount";
   switch (error) {
     case ENOTTY: return "the file's mount runs a RegionFS before 0.10.0: upgrade it";
-    case EOPNOTSUPP: return "RegionFS refuses atomic operations on this file: the log of its mount says why";
+    case EOPNOTSUPP: return "a host runs a RegionFS before 0.10.0, or this kind of file has no words: see the mount's log";
     case EINVAL: return "invalid argument: a word's offset must be a multiple of 8, and the file must reach beyond the word";
     case EBADF: return "the descriptor is closed, or is not open for reading and writing";
     case ETIMEDOUT: return "the deadline has passed";

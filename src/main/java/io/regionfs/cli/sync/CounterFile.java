@@ -154,7 +154,7 @@ final class CounterFile implements AutoCloseable {
       return "it has fewer than 8 bytes, so it is no counter: remove it, or name another file";
     }
     if (is(failure, Errno.EOPNOTSUPP)) {
-      return "RegionFS refuses atomic operations on this file: the log of its mount says why";
+      return "a host runs a RegionFS before 0.10.0, or this kind of file has no words: see the mount's log";
     }
     return failure.getMessage();
   }
