@@ -1,6 +1,7 @@
 package io.regionfs.bindings;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.cluster.Bindings;
@@ -41,6 +42,18 @@ class BindingsIT extends CommonCluster {
   @Tag("full")
   void theCommandsCountWaitAndMeet(@TempDir Path scratch) throws Exception {
     behave(scratch, "Commands");
+  }
+
+  @Test
+  @Tag("full")
+  void pipInstallsTheModuleWithoutADownload(@TempDir Path target) throws Exception {
+    assumeThat(cluster.shell.run("python3", "-m", "pip", "-V").exit()).as("pip").isZero();
+    String script =
+        """
+        export PYTHONDONTWRITEBYTECODE=1
+        python3 -m pip install --no-index --target "$1" "$0" && cd "$1" && test -e regionfs/py.typed &&
+          python3 -c 'from regionfs import Word'""";
+    cluster.shell.run("sh", "-c", script, Bindings.PYTHON, target).succeeded();
   }
 
   private void behave(Path scratch, Object... classes) throws Exception {
