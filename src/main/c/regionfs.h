@@ -62,11 +62,13 @@ struct regionfs_call {
 /*
  * ioctl(fd, REGIONFS_CALL, &call) returns 0, or -1 with errno:
  *   EINVAL     an unknown operation or flag, or a word that is unaligned or beyond the end
- *   EBADF      a change through a descriptor that cannot write
+ *   EBADF      a change through a descriptor that cannot write, or a load or wait through one that cannot read
  *   ETIMEDOUT  the deadline has passed; `current` is the last value seen
  *   EINTR      a signal has ended the wait
  *   EAGAIN     too many programs wait on this host; try again
- *   ENOTTY     the file is not in RegionFS
+ *   ENOTTY     the file is not in RegionFS, or its mount is older than 0.10.0
+ *   EOPNOTSUPP a change of a replicated file, or any call until all hosts have been upgraded to 0.10.0
+ *   EPERM      the file is sealed, so the wait could never end
  * and the errors of write(). After the failure of REGIONFS_ADD_AND_WAIT, `outcome` and `old` say whether it has added.
  */
 #define REGIONFS_CALL _IOWR('r', 0xA0, struct regionfs_call)
@@ -102,7 +104,7 @@ static inline const char *regionfs_strerror(int fd, int error) {
     return "the file is not a regular file in a RegionFS mount";
   switch (error) {
     case ENOTTY: return "the file's mount runs a RegionFS before 0.10.0: upgrade it";
-    case EOPNOTSUPP: return "a host runs a RegionFS before 0.10.0, or this kind of file has no words: see the mount's log";
+    case EOPNOTSUPP: return "the file is replicated, or a host runs a RegionFS before 0.10.0: see the mount's log";
     case EINVAL: return "invalid argument: a word's offset must be a multiple of 8, and the file must reach beyond the word";
     case EBADF: return "the descriptor is closed, or is not open for reading and writing";
     case ETIMEDOUT: return "the deadline has passed";

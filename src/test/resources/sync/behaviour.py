@@ -117,6 +117,14 @@ class Words(OnFile):
         self.assertRaises(TypeError, Word, str(self.path), 0)
         self.assertRaises(TypeError, pickle.dumps, Event(self.other, 0))
 
+    def test_a_refusal_names_the_copies(self) -> None:
+        directory = Path(HOME, "replicated")
+        directory.mkdir()
+        os.setxattr(directory, "user.regionfs.replicas", b"2")
+        with (directory / "file").open("w+b", 0) as file:
+            file.write(bytes(8))
+            self.assertRaisesRegex(OSError, "the file is replicated", Word(file, 0).add, 1)
+
     def test_an_event(self) -> None:
         here, there = Event(self.home, 0), Event(self.other, 0)
         for _ in range(2):

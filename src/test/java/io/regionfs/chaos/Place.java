@@ -30,10 +30,17 @@ enum Place {
       case COPIED ->
           List.copyOf(
               EnumSet.complementOf(
-                  EnumSet.of(Work.ATOMIC, Work.ORIGIN, Work.FILL, Work.EVICT, Work.REFUSED)));
+                  EnumSet.of(
+                      Work.ATOMIC,
+                      Work.BARRIER,
+                      Work.ORIGIN,
+                      Work.FILL,
+                      Work.EVICT,
+                      Work.REFUSED)));
       case PLAIN -> List.copyOf(EnumSet.range(Work.APPEND, Work.CACHED));
       case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL, Work.EVICT, Work.REFUSED);
-      case STRIPED, BOTH -> List.of(Work.APPEND, Work.BLOCKS);
+      case STRIPED -> List.of(Work.APPEND, Work.BLOCKS, Work.ATOMIC);
+      case BOTH -> List.of(Work.APPEND, Work.BLOCKS);
     };
   }
 

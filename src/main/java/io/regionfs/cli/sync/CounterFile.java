@@ -154,7 +154,7 @@ final class CounterFile implements AutoCloseable {
       return "it has fewer than 8 bytes, so it is no counter: remove it, or name another file";
     }
     if (is(failure, Errno.EOPNOTSUPP)) {
-      return "a host runs a RegionFS before 0.10.0, or this kind of file has no words: see the mount's log";
+      return "the file is replicated, or a host runs a RegionFS before 0.10.0: see the mount's log";
     }
     return failure.getMessage();
   }
