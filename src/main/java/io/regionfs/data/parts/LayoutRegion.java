@@ -107,10 +107,11 @@ public final class LayoutRegion implements Region {
           next = null;
         }
         Region region = at.region;
+        boolean mayQueueAgain = retry != null || region instanceof MultipartRegion;
         T result =
-            retry == null
-                ? operation.apply(region)
-                : Seniority.since(beganAt, () -> operation.apply(region));
+            mayQueueAgain
+                ? Seniority.since(beganAt, () -> operation.apply(region))
+                : operation.apply(region);
         if (!used) {
           used = true;
         }

@@ -25,6 +25,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -35,11 +36,15 @@ import java.util.stream.IntStream;
  * place. What another part lacks there is a hole.
  *
  * <p>Reads and overwrites go straight to their parts, and are repeated if the file may have shrunk
- * meanwhile ({@link KnownSize}). Everything that changes the size is a {@link SizeChange}.
+ * meanwhile ({@link KnownSize}). Everything that changes the size is a {@link SizeChange}. A write
+ * that has lost two races against such changes takes their turn, and ends in it at any size.
  */
 public final class MultipartRegion implements Region {
   /** Memory is allocated in steps of this length, so that the list of pieces stays short. */
   private static final long ALLOCATED_BYTES = 64 << 20;
+
+  /** The first attempt often fails without a race, because the known size is old. */
+  private static final int OPTIMISTIC_ATTEMPTS = 2;
 
   private final Parts parts;
   private final TurnFences fences;
@@ -137,18 +142,47 @@ public final class MultipartRegion implements Region {
     boolean done =
         length == 0
             || (offset == extendedTo && tryExtend(offset, offset, source, position, length));
-    while (!done) {
+    for (int attempt = 0; !done; attempt++) {
       extendedTo = -1;
       KnownSize size = sizeFor(end);
-      if (end <= size.bytes()) {
-        List<Piece> pieces = parts.pieces(offset, end);
-        reserve(pieces);
-        overwrite(pieces, offset, source, position, ChangedBytes.whole(length));
-        done = confirmSize(size, pieces);
+      if (attempt >= OPTIMISTIC_ATTEMPTS) {
+        done = tryWriteInTurn(offset, source, position, length);
+      } else if (end <= size.bytes()) {
+        done = tryWriteWithin(size, offset, source, position, length);
       } else {
         done = tryExtend(size.bytes(), offset, source, position, length);
       }
     }
+  }
+
+  /** Returns false if the file may have shrunk since it had that size. */
+  private boolean tryWriteWithin(
+      KnownSize size, long offset, TransferBuffer source, int position, int length) {
+    List<Piece> pieces = parts.pieces(offset, offset + length);
+    reserve(pieces);
+    overwrite(pieces, offset, source, position, ChangedBytes.whole(length));
+    return confirmSize(size, pieces);
+  }
+
+  /** Returns false only if the turn was lost, or if the file has shrunk from a size near the most. */
+  private boolean tryWriteInTurn(long offset, TransferBuffer source, int position, int length) {
+    long end = offset + length;
+    long most = Math.min(end, MAX_SIZE - 1 - readSize().bytes());
+    return SizeChange.call(
+        parts,
+        fences,
+        most,
+        turn -> {
+          KnownSize size = readSize();
+          if (end <= size.bytes()) {
+            return turn.holdDuring(() -> tryWriteWithin(size, offset, source, position, length));
+          }
+          boolean fits = turn.size() < end && end - turn.size() <= most;
+          if (fits) {
+            extend(turn, offset, source, position, length);
+          }
+          return fits;
+        });
   }
 
   /** Returns false if the file is now shorter than {@code size}, or reaches the write's end. */
@@ -224,21 +258,30 @@ public final class MultipartRegion implements Region {
   @Override
   public void overwrite(long offset, TransferBuffer source, int position, ChangedBytes changed) {
     OffsetChecks.checkWrite(offset, changed.last());
-    KnownSize size;
-    List<Piece> pieces;
-    do {
-      size = sizeFor(offset + changed.last());
-      pieces = new ArrayList<>();
-      long end = Math.min(size.bytes(), offset + changed.last());
-      for (Piece piece : parts.pieces(offset + changed.first(), end)) {
-        ChangedBytes some =
-            changed.within((int) (piece.offset() - offset), (int) (piece.end() - offset));
-        if (!some.isEmpty()) {
-          pieces.add(new Piece(piece.part(), offset + some.first(), some.last() - some.first()));
-        }
+    boolean done = false;
+    for (int attempt = 0; attempt < OPTIMISTIC_ATTEMPTS && !done; attempt++) {
+      done = tryOverwrite(sizeFor(offset + changed.last()), offset, source, position, changed);
+    }
+    BooleanSupplier again = () -> tryOverwrite(readSize(), offset, source, position, changed);
+    while (!done) {
+      done = SizeChange.call(parts, fences, 0, turn -> turn.holdDuring(again));
+    }
+  }
+
+  /** Returns false if the file may have shrunk since it had that size. */
+  private boolean tryOverwrite(
+      KnownSize size, long offset, TransferBuffer source, int position, ChangedBytes changed) {
+    List<Piece> pieces = new ArrayList<>();
+    long end = Math.min(size.bytes(), offset + changed.last());
+    for (Piece piece : parts.pieces(offset + changed.first(), end)) {
+      ChangedBytes some =
+          changed.within((int) (piece.offset() - offset), (int) (piece.end() - offset));
+      if (!some.isEmpty()) {
+        pieces.add(new Piece(piece.part(), offset + some.first(), some.last() - some.first()));
       }
-      overwrite(pieces, offset, source, position, changed);
-    } while (!confirmSize(size, pieces));
+    }
+    overwrite(pieces, offset, source, position, changed);
+    return confirmSize(size, pieces);
   }
 
   @Override

@@ -15,6 +15,8 @@ import io.regionfs.model.FsException;
 import io.regionfs.posix.KernelPage;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -141,6 +143,13 @@ final class SizeChange {
     } catch (TurnOver e) {
       throw new FsException(Errno.EAGAIN, "the turn to change the size is over", e);
     }
+  }
+
+  /** Keeps changes of the size away from an operation that makes none. Returns its result. */
+  boolean holdDuring(BooleanSupplier operation) {
+    AtomicBoolean result = new AtomicBoolean();
+    inTime(() -> result.set(operation.getAsBoolean()));
+    return result.get();
   }
 
   /** Notes if a step fails in a way that leaves open whether it will still take effect. */
