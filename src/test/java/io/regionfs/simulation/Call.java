@@ -10,6 +10,8 @@ import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import io.regionfs.threads.ClockDrift;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Collections;
 import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -40,6 +42,9 @@ final class Call {
   /** A write may touch two more pages than its length fills. */
   private static final int EDGE_BYTES = 8192;
 
+  /** What {@link io.regionfs.store.AppendLock} promises: no call overtakes one so much older. */
+  private static final long OVERTAKING_NANOS = Duration.ofSeconds(2).toNanos();
+
   final NodeHost.Node node;
   final long begin;
   final Set<Cause> causes = EnumSet.noneOf(Cause.class);
@@ -54,6 +59,12 @@ final class Call {
   private final long lostLeases;
   private final Set<NodeId> homes = new HashSet<>();
   private final Set<NodeId> primaries = new HashSet<>();
+
+  /** The files of several parts whose turn to resize it may need. */
+  private final Set<InodeId> turns = new HashSet<>();
+
+  /** When a call has last ended that was ahead of this one in the queue for such a turn. */
+  long advancedAt;
 
   /**
    * @param arguments with the inodes of the call's descriptor at their end
@@ -90,6 +101,9 @@ final class Call {
       note(Cause.HOLDER_AWAY, outages.isHolderAway(inode));
       Layout layout = cluster.consensus.layoutOf(inode);
       primaries.addAll(layout.primaries());
+      if (layout.parts().size() > 1 && mayResize()) {
+        turns.add(inode);
+      }
       note(
           Cause.PRIMARY_AWAY,
           (sets("replicas") || (needsBytes() && state.state().isGone(inode.value())))
@@ -118,6 +132,21 @@ final class Call {
     return cluster.nodes.stream()
         .filter(host -> homes.contains(host.id()))
         .anyMatch(host -> ClockDrift.atLeast(now - host.restartedAt()) < age);
+  }
+
+  /** The last close frees leftovers, and an open waits for that close. */
+  private boolean mayResize() {
+    return method.equals("changeUnderLocks") || (needsBytes() && !method.startsWith("read"));
+  }
+
+  /**
+   * Whether this call has queued for a turn that the other needs too, and was entitled to go first.
+   * Calls that begin later never are, so only a fixed set of calls can be ahead of the other.
+   */
+  boolean wasAheadOf(Call other) {
+    return cluster.scheduler.now() - begin > OVERTAKING_NANOS
+        && begin - other.begin < OVERTAKING_NANOS
+        && !Collections.disjoint(turns, other.turns);
   }
 
   private boolean appends() {

@@ -110,6 +110,7 @@ final class Calls {
 
   private void onEnd(Call call, boolean locked) {
     open.remove(call);
+    open.stream().filter(call::wasAheadOf).forEach(next -> next.advancedAt = scheduler.now());
     if (locked || call.waitsForLock()) {
       call.inodes.forEach(inode -> usedUnderLock.put(inode, scheduler.now()));
     }
@@ -195,7 +196,7 @@ final class Calls {
 
   private long dueAt(Call call) {
     long steady = Math.max(faults.steadySince(call.node), cluster.consensus.ledSince());
-    long from = Math.max(call.begin, steady + LEASE_NANOS);
+    long from = Math.max(Math.max(call.begin, call.advancedAt), steady + LEASE_NANOS);
     if (call.waitsForLock()) {
       for (InodeId inode : call.inodes) {
         from = Math.max(from, usedUnderLock.getOrDefault(inode, 0L));

@@ -4,13 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.fs.OpenFile;
+import io.regionfs.metaserver.MetadataOptions;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import io.regionfs.proto.Reply;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -19,6 +23,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** The checker notices wrong errors and waits, also while a fault lasts. */
 class CallsTest extends WorstMoments {
+  private static final Duration LONGEST_WAIT = Duration.ofSeconds(20);
+
   private NodeHost.Node caller;
   private InodeId file;
 
@@ -111,6 +117,70 @@ class CallsTest extends WorstMoments {
     cluster.network.drop(call -> call.request().getOperation().hasCreate());
 
     assertThatThrownBy(this::makeAnotherFile).hasMessageContaining("makeFile of node1");
+  }
+
+  @Test
+  void aWriteMayWaitForAQueueOfOlderOnes() {
+    try (OpenFile open = openStripedFile()) {
+      delayEachTurn();
+      long start = cluster.scheduler.now();
+
+      cluster.inParallel(
+          Collections.nCopies(25, () -> new Program(caller).write(open, 0, 8, 1, true)));
+
+      assertThat(Duration.ofNanos(cluster.scheduler.now() - start)).isGreaterThan(LONGEST_WAIT);
+    }
+  }
+
+  @Test
+  void butNotForYoungerOnes() {
+    OpenFile open = openStripedFile();
+    delayEachTurn();
+    Set<Thread> starved = new HashSet<>();
+    cluster.network.intercept(
+        (call, responder, next) -> {
+          if (starved.contains(Thread.currentThread())
+              && call.request().getHome().hasReserveAppend()) {
+            Reply busy = Reply.newBuilder().setErrno(Errno.EAGAIN.code()).build();
+            cluster.scheduler.after(Duration.ofMillis(300).toNanos(), () -> responder.reply(busy));
+          } else {
+            next.handle(call.request(), responder);
+          }
+        });
+    for (int i = 0; i < 5; i++) {
+      boolean starves = i == 0;
+      var unused =
+          cluster.runInBackground(
+              () -> {
+                if (starves) {
+                  starved.add(Thread.currentThread());
+                }
+                Program program = new Program(caller);
+                while (true) {
+                  program.write(open, 0, 8, 1, true);
+                }
+              });
+    }
+
+    assertThatThrownBy(() -> cluster.pass(LONGEST_WAIT)).hasMessageContaining("still waits");
+  }
+
+  /** Its first part is at another host than the caller. */
+  private OpenFile openStripedFile() {
+    NodeHost.Node maker = start(2).get(0);
+    InodeId striped = makeFile(maker, directory(maker, "stripe", "2x64K"));
+    assertThat(cluster.consensus.layoutOf(striped).home()).isEqualTo(maker.membership().node());
+    cluster.network.delayRepeatedRefusals();
+    cluster.pass(MetadataOptions.DEFAULT_LEASE);
+    return caller.calls().open(striped, Program.O_RDWR, Program.CALLER);
+  }
+
+  private void delayEachTurn() {
+    cluster.network.intercept(
+        (call, responder, next) ->
+            cluster.scheduler.after(
+                call.request().getHome().hasCommitAppend() ? Duration.ofSeconds(1).toNanos() : 0,
+                () -> next.handle(call.request(), responder)));
   }
 
   private void makeAnotherFile() {
