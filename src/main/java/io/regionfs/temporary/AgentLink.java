@@ -6,6 +6,7 @@ import io.regionfs.temporary.agent.AgentCall;
 import io.regionfs.threads.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
@@ -61,6 +62,7 @@ final class AgentLink {
   private final CompletableFuture<String> end = new CompletableFuture<>();
 
   private final AtomicLong messages = new AtomicLong();
+  private final Heartbeats heartbeats = new Heartbeats();
   private volatile long progress;
 
   /** What was on stderr before the agent's first message cannot be why the connection ends. */
@@ -124,6 +126,11 @@ final class AgentLink {
     return messages.get();
   }
 
+  /** As {@link Heartbeats#tickAndCheckLoss}. An agent that is still starting sends none. */
+  boolean tickAndCheckLoss() {
+    return hasAnswered() && heartbeats.tickAndCheckLoss();
+  }
+
   /** Bytes that the agent has listed or copied. */
   long progress() {
     return progress;
@@ -158,7 +165,9 @@ final class AgentLink {
     String reason;
     String printed = ""; // the JVM reports a failed start or a crash on stdout
     try (errors;
-        BufferedReader lines = process.inputReader(StandardCharsets.UTF_8)) {
+        BufferedReader lines =
+            new BufferedReader(
+ new InputStreamReader(heartbeats.listenTo(process.getInputStream()), StandardCharsets.UTF_8))) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
         int start = line.indexOf(AgentCall.PREFIX + "{");
         if (start >= 0) {
@@ -249,6 +258,7 @@ final class AgentLink {
    * @return completes with what the agent could not clean up, or an empty text
    */
   CompletableFuture<String> hangUp() {
+    heartbeats.onHangUp();
     write(OutputStream::close);
     if (!ready.isDone() && sentBytes() == 0) {
       abort();

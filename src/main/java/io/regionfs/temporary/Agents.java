@@ -216,10 +216,12 @@ public final class Agents implements AutoCloseable {
                 + Reporter.some(waiting));
         if (!answers.tryAcquire(Silence.TICK_MILLIS, TimeUnit.MILLISECONDS)) {
           for (String host : waiting) {
-            if (silences
-                .computeIfAbsent(host, key -> new Silence())
-                .exceeds(timeout, bytesOf(host))) {
-              Objects.requireNonNull(sent.get(host)).completeExceptionally(silent(step, timeout));
+            CompletableFuture<R> reply = Objects.requireNonNull(sent.get(host));
+            Silence silence = silences.computeIfAbsent(host, key -> new Silence());
+            if (link(host).tickAndCheckLoss()) {
+              reply.completeExceptionally(lost());
+            } else if (silence.exceeds(timeout, bytesOf(host))) {
+              reply.completeExceptionally(silent(step, timeout));
             }
           }
           boolean failed =
@@ -231,6 +233,12 @@ public final class Agents implements AutoCloseable {
       reporter.endStep();
     }
     return results(sent);
+  }
+
+  private static CommandException lost() {
+    return new CommandException(
+        "it has not answered for %d s: check that it is up and can be reached"
+            .formatted(Heartbeats.LOST_AFTER.toSeconds()));
   }
 
   private static CommandException silent(String step, Duration timeout) {

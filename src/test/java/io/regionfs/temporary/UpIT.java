@@ -101,6 +101,26 @@ class UpIT {
   }
 
   @Test
+  void aStageOutGivesUpAHostThatIsCutOffDuringTheCopy() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      hosts.on("login", "regionfs up /mnt/r --hosts 'gpu[01-02]' --memory 32M").succeeded();
+      hosts.on("gpu01", "mkdir /mnt/r/many; cd /mnt/r/many; seq 2000 | xargs touch").succeeded();
+
+      Shell.Result down =
+          hosts.on(
+              "login",
+              """
+              timeout 100 regionfs down /mnt/r --stage-out out &
+              until [ -d out/many ] || ! kill -0 $!; do sleep 0.01; done
+              ip link set gpu02 down
+              wait $!""");
+
+      assertThat(down.err()).contains("gpu02: it has not answered for 60 s", "stays up");
+      assertThat(down.exit()).isOne();
+    }
+  }
+
+  @Test
   void aUsersClusterEndsOnlyWhenNothingIsLeftToSave() throws Exception {
     try (SshHosts hosts = new SshHosts(1)) {
       String guest =
