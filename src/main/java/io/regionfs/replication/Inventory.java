@@ -16,9 +16,11 @@ import io.regionfs.threads.DeferredTask;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -57,6 +59,9 @@ public final class Inventory implements AutoCloseable {
   /** The files that were listed here, and were not here, at the last comparison. */
   private volatile Map<InodeId, FileLayout> lost = new ConcurrentHashMap<>();
 
+  /** The open files without a name or a size in the last listing. No report counts them. */
+  private volatile Set<InodeId> unnamed = Set.of();
+
   /** The pause before the next comparison. */
   private volatile long pauseMillis = FIRST_PAUSE_MILLIS;
 
@@ -72,13 +77,21 @@ public final class Inventory implements AutoCloseable {
   public void findUnreported() {
     if (memory.directory().isNew()) {
       logged(
-          () ->
-              forEachListed(
-                  (inode, listed) -> {
-                    if (listed.getUnreported() && !memory.directory().covers(inode)) {
-                      memory.lostUnreported().add(inode);
-                    }
-                  }));
+          () -> {
+            forEachListed(
+                (inode, listed) -> {
+                  if (listed.getUnreported()) {
+                    noteUnreported(inode);
+                  }
+                });
+            unnamed.forEach(this::noteUnreported);
+          });
+    }
+  }
+
+  private void noteUnreported(InodeId inode) {
+    if (!memory.directory().covers(inode)) {
+      memory.lostUnreported().add(inode);
     }
   }
 
@@ -109,7 +122,7 @@ public final class Inventory implements AutoCloseable {
       Map<InodeId, FileLayout> found = findLost();
       changed = !found.equals(lost);
       lost = found;
-      memory.lostUnreported().retainAll(found.keySet());
+      memory.lostUnreported().removeIf(inode -> !found.containsKey(inode) && !unnamed.contains(inode));
       if (found.isEmpty()) {
         if (repetitions.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
           next.runWithin(Duration.ofMillis(FIRST_PAUSE_MILLIS));
@@ -146,6 +159,7 @@ public final class Inventory implements AutoCloseable {
   }
 
   private void forEachListed(BiConsumer<InodeId, FileLayout> action) {
+    Set<InodeId> withoutName = new HashSet<>();
     long after = 0;
     do {
       FileGroups page = hosts.homes().filesHere(after);
@@ -155,8 +169,10 @@ public final class Inventory implements AutoCloseable {
           action.accept(new InodeId(inode), group.getLayout());
         }
       }
+      page.getUnnamedUnreportedList().forEach(inode -> withoutName.add(new InodeId(inode)));
       after = page.getNext();
     } while (after != 0);
+    unnamed = withoutName;
   }
 
   private void compare(InodeId inode, FileLayout listed, Map<InodeId, FileLayout> found) {

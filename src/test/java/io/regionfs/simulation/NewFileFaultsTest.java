@@ -390,6 +390,37 @@ class NewFileFaultsTest extends WorstMoments {
   }
 
   @Test
+  void aLateFirstOpenDoesNotEmptyARemovedFileThatItsHomeHasLost() {
+    List<NodeHost.Node> nodes = start(3);
+    NodeHost home = cluster.nodes.get(0);
+    NodeHost.Node late = nodes.get(1);
+    Program writer = new Program(nodes.get(2));
+    InodeId file = makeFile(home.node(), InodeId.ROOT);
+    Runnable deliver =
+        cluster.network.drop(
+            call -> call.from().equals(late.toString()) && call.request().getHome().hasAttach());
+    var failure =
+        cluster.inBackground(
+            () -> catchThrowableOfType(FsException.class, () -> open(late, file).close()));
+    cluster.pass(Duration.ofSeconds(1));
+    open(home.node(), file).close();
+    OpenFile open = open(writer.node, file);
+    writer.write(open, 0, 8, 1, false);
+    writer.node.files().unlink(InodeId.ROOT, NAME);
+    home.kill();
+    home.loseMemory();
+    cluster.startAgain(home);
+    cluster.pass(Duration.ofSeconds(3));
+
+    deliver.run();
+
+    FsException ofOpen = cluster.join(failure);
+    assertThat(catchThrowableOfType(FsException.class, () -> writer.read(open, 0, 8)))
+        .hasMessageContaining("EIO");
+    assertThat(ofOpen).hasMessageContaining("EIO");
+  }
+
+  @Test
   void aFileWithCopiesThatIsRemovedWhileItIsMadeLeavesNothing() throws InterruptedException {
     List<NodeHost.Node> nodes = start(2);
     InodeId top = directory(nodes.get(0), "replicas", "2");

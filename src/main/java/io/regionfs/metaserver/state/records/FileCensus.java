@@ -51,10 +51,13 @@ public final class FileCensus {
 
   /** Null unless the inode is a file that has a name and a home, and may have bytes. */
   static @Nullable Group groupOf(Inode inode) {
+    return inode.links == 0 ? null : groupWhateverItsNames(inode);
+  }
+
+  private static @Nullable Group groupWhateverItsNames(Inode inode) {
     boolean empty = inode.shownSize() == 0;
     if (inode.type() != FileType.FILE_TYPE_FILE
         || inode.home() == 0
-        || inode.links == 0
         || (empty && !inode.isAtHome())) {
       return null;
     }
@@ -111,11 +114,15 @@ public final class FileCensus {
     boolean any = inodes.countAtHome(node) > 0 || inodes.layouts().backupsAt(node) > 0;
     Inode inode = any ? inodes.table().after(query.getAfter()) : null;
     for (int seen = 1; inode != null; seen++) {
-      Group group = groupOf(inode);
+      Group group = groupWhateverItsNames(inode);
       if (group != null && group.layout.partOf(new NodeId(node)) >= 0) {
-        groups
-            .computeIfAbsent(group, key -> FileGroup.newBuilder().setLayout(key.message()))
-            .addInodes(inode.id);
+        if (inode.links > 0) {
+          groups
+              .computeIfAbsent(group, key -> FileGroup.newBuilder().setLayout(key.message()))
+              .addInodes(inode.id);
+        } else if (group.unreported) {
+          answer.addUnnamedUnreported(inode.id);
+        }
       }
       if (seen == PAGE_INODES) {
         answer.setNext(inode.id);
