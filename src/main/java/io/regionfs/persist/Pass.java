@@ -300,8 +300,14 @@ final class Pass {
 
   private void send(Item item, Progress sent) throws IOException {
     HeldFile.Reader reader = item.file().reader();
-    target.write(item.ownKey, item.file().size(), new Sending(reader, sent));
-    finish(item, reader);
+    Progress own = sent.part();
+    try {
+      target.write(item.ownKey, item.file().size(), new Sending(reader, own));
+      finish(item, reader);
+    } catch (IOException e) {
+      sent.bytes(-own.bytes()); // the next attempt sends the file again
+      throw e;
+    }
     item.key = item.ownKey;
     sent.file(true);
   }

@@ -165,7 +165,7 @@ public final class Persister implements AutoCloseable {
   /**
    * Returns when the target has a state that the directory had during this call.
    *
-   * @param sent counts what is written to the target
+   * @param sent counts what is written to the target, without the files whose copy has failed
    */
   public Outcome persist(Progress sent) throws IOException {
     running = null;

@@ -41,8 +41,10 @@ class ChangingFilesTest extends PersistFixture {
                   }
                 }),
             keeping(1))) {
-      assertThat(persister.persist(new Progress()).manifest().tornPaths())
-          .containsExactly("buffer");
+      Progress sent = new Progress();
+      assertThat(persister.persist(sent).manifest().tornPaths()).containsExactly("buffer");
+      assertThat(sent.files()).isOne();
+      assertThat(sent.bytes()).isEqualTo(Files.size(tree.resolve("buffer")));
       assertThat(MappedRows.countIn(load().resolve("buffer"))).isGreaterThan(counted);
 
       assertThat(persister.persist(new Progress()).manifest().tornPaths()).isEmpty();

@@ -341,7 +341,7 @@ public final class Schedule implements AutoCloseable {
         output.warnings.accept(
             "%s: sent %s of %s to %s in %s%s"
                 .formatted(lateness, Sizes.format(sent.bytes()), directory, target, time, age()));
-        if (sent.bytes() + sent.files() > done) {
+        if (sent.bytes() + sent.files() != done) {
           done = sent.bytes() + sent.files();
           advanced = System.nanoTime();
         } else if (System.nanoTime() - advanced > STALLED.toNanos()) {
