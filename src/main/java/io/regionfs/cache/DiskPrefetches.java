@@ -183,7 +183,7 @@ final class DiskPrefetches {
     }
 
     private void storeAll(int mostStreams) {
-      Attributes file = context.host().metadata().attributes(key.file);
+      Attributes file = context.host().origins().attributesOf(key.file);
       if (!file.hasOrigin()) {
         throw new FsException(Errno.EINVAL, "it has no bytes at an origin");
       }

@@ -249,6 +249,19 @@ class KeeperDiskTest {
     assertThat(next.listed().loadedBytes()).isZero();
   }
 
+  @Test
+  void aKeeperDoesNotAskTheServiceForEachFileOfAPrefetch() throws IOException {
+    write(200, 10_000);
+    Job job = new Job(64 << 10);
+    String keeper = job.cluster.nodes.get(1).toString();
+    var queries =
+        job.cluster.network.record(call -> call.from().equals(keeper) && call.request().hasQuery());
+
+    assertThat(job.prefetch()).allMatch(one -> one.error().isEmpty());
+
+    assertThat(queries.size()).isLessThan(files.size() / 4);
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"full", "fails", "hangs"})
   void aPrefetchFailsOnlyForFilesThatAreNowhere(String fault) throws IOException {
