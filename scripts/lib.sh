@@ -64,6 +64,13 @@ timed() {
   awk -v begin="$begin" -v end="$EPOCHREALTIME" 'BEGIN { print end - begin }' >"$file"
 }
 
+# burst_bytes MBIT: for a link that tbf limits. The kernel splits a packet that is larger than the burst. On fast links
+# that would use up the processors, so there the burst holds TCP's largest: 64 KiB and the headers of its segments.
+burst_bytes() {
+  local burst=$((16000 + 200 * $1))
+  echo $(($1 >= 100 && burst < 76000 ? 76000 : burst))
+}
+
 # warm_memory MIB: before a timed row of scripts/bench.
 warm_memory() { python3 -B "$top/scripts/bench.d/free_memory.py" "$1"; }
 
