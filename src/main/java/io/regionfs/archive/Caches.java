@@ -38,8 +38,6 @@ public final class Caches {
    */
   static final String HIDDEN = "user.regionfs.hidden";
 
-  private static final String NEWER = "user.regionfs.newer.";
-
   private Caches() {}
 
   /** Whether the file shows something of an origin, or is the top directory of a cache. */
@@ -136,7 +134,7 @@ public final class Caches {
 
   /** How many of the origins' files in and below a directory have changed since this time. */
   public static long countNewer(String directory, Instant since) throws SystemCallException {
-    byte[] count = FilesAt.xattr(FilesAt.AT_FDCWD, directory, NEWER + since.toEpochMilli());
+    byte[] count = FilesAt.xattr(FilesAt.AT_FDCWD, directory, NewNamesPage.NEWER_ATTRIBUTE + since.toEpochMilli());
     return count == null ? 0 : Long.parseLong(new String(count, StandardCharsets.US_ASCII));
   }
 

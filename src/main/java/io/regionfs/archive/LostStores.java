@@ -1,6 +1,7 @@
 package io.regionfs.archive;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.model.FileHealth;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
@@ -42,7 +43,6 @@ public final class LostStores {
           + " upgrade that 'regionfs status' shows";
 
   private static final String MARK = "user.regionfs.lost_stores";
-  private static final String HOST_LOST = "HOST_LOST";
   private static final String WRITE_BACK = "user.regionfs.write_back";
   private static final int MOST_NAMED = 10;
 
@@ -78,7 +78,7 @@ public final class LostStores {
     if (mark == null) {
       return null;
     }
-    boolean withHost = new String(mark, StandardCharsets.UTF_8).startsWith(HOST_LOST);
+    boolean withHost = new String(mark, StandardCharsets.UTF_8).startsWith(FileHealth.HOST_LOST_MARK);
     return withHost ? Loss.WITH_HOST : Loss.REFUSED;
   }
 

@@ -101,12 +101,9 @@ public interface Metadata extends AutoCloseable {
 
   /**
    * The attribute of a file that lacks stores into its mappings, of which no program was told. Its
-   * value is the name of the error, or begins with {@link #HOST_LOST}.
+   * value is the name of the error, or begins with {@link io.regionfs.model.FileHealth#HOST_LOST_MARK}.
    */
   String LOST_STORES = "regionfs.lost_stores";
-
-  /** Says that the file may lack stores, because a host was lost that had mapped it. */
-  String HOST_LOST = "HOST_LOST";
 
   /** ENOENT, ENOTDIR. */
   Attributes lookup(InodeId parent, Name name);

@@ -18,6 +18,9 @@ public enum FileHealth {
   /** No host has the bytes of the file, or of one of its parts. */
   LOST;
 
+  /** Begins the mark of a file that may lack stores, because a host was lost that had mapped it. */
+  public static final String HOST_LOST_MARK = "HOST_LOST";
+
   /** What one host has of the bytes that the metadata service lists at it. */
   public enum Bytes {
     PRESENT,

@@ -21,6 +21,12 @@ public record NewNamesPage(List<Entry> entries, long next) {
    */
   public static final String HIDDEN_ATTRIBUTE = "user.regionfs.hidden.";
 
+  /**
+   * With a time in milliseconds, names the attribute that counts the origins' files below a
+   * directory that have changed since then.
+   */
+  public static final String NEWER_ATTRIBUTE = "user.regionfs.newer.";
+
   /** Is among the hidden names if a program has replaced the rights of the directory itself. */
   public static final String OWN_RIGHTS = ".";
 

@@ -1,6 +1,7 @@
 package io.regionfs.fs.inodes;
 
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.FileHealth;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -79,7 +80,7 @@ public final class LostStoreMarks {
   private void commit(InodeId file, Errno cause) {
     try {
       String earlier = committed(file);
-      if (earlier == null || earlier.startsWith(Metadata.HOST_LOST)) {
+      if (earlier == null || earlier.startsWith(FileHealth.HOST_LOST_MARK)) {
         metadata.setXattr(file, NAME, cause.name().getBytes(StandardCharsets.UTF_8), 0);
         LOG.warn("Inode {} has lost stores into its mapping: {}", file, cause);
       }
@@ -97,7 +98,7 @@ public final class LostStoreMarks {
   public @Nullable FsException find(InodeId file, boolean forWriter) {
     Errno waiting = pending.get(file);
     String mark = waiting != null ? waiting.name() : committed(file);
-    if (mark == null || (forWriter && mark.startsWith(Metadata.HOST_LOST))) {
+    if (mark == null || (forWriter && mark.startsWith(FileHealth.HOST_LOST_MARK))) {
       return null;
     }
     Errno cause =

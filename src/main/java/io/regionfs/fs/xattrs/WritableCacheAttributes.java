@@ -17,14 +17,11 @@ import java.util.stream.Stream;
  * permission to list the directory.
  */
 record WritableCacheAttributes(Metadata metadata) {
-  /** How many of the origins' files below a directory have changed since a time in milliseconds. */
-  private static final String NEWER = "user.regionfs.newer.";
-
   private static final byte[] CACHE = Metadata.CACHE.getBytes(StandardCharsets.UTF_8);
   private static final byte[] ORIGIN = Metadata.ORIGIN.getBytes(StandardCharsets.UTF_8);
 
   static boolean isOne(String name) {
-    return Stream.of(NewNamesPage.ATTRIBUTE, NewNamesPage.HIDDEN_ATTRIBUTE, NEWER)
+    return Stream.of(NewNamesPage.ATTRIBUTE, NewNamesPage.HIDDEN_ATTRIBUTE, NewNamesPage.NEWER_ATTRIBUTE)
         .anyMatch(name::startsWith);
   }
 
@@ -35,7 +32,7 @@ record WritableCacheAttributes(Metadata metadata) {
       throw absent();
     }
     long number = Long.parseLong(digits);
-    if (name.startsWith(NEWER)) {
+    if (name.startsWith(NewNamesPage.NEWER_ATTRIBUTE)) {
       long files = metadata.countNewerAtOrigins(directory, Instant.ofEpochMilli(number));
       return Long.toString(files).getBytes(StandardCharsets.UTF_8);
     }

@@ -2,6 +2,7 @@ package io.regionfs.metaserver.state.commands;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.FileHealth;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.RefusedException;
@@ -15,7 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sets {@link Metadata#LOST_STORES} for nodes that cannot do so, because they were lost while they
- * had a writable mapping. The value is {@link Metadata#HOST_LOST} and their incarnations, so that
+ * had a writable mapping. The value is {@link FileHealth#HOST_LOST_MARK} and their incarnations, so that
  * each can take back its part: a process that returns still has its stores. A mark of a failed
  * write-back stays as it is.
  */
@@ -31,7 +32,7 @@ final class LostMappers {
 
   void add(Inode file, long incarnation) {
     Set<String> words = words(file);
-    if (words.contains(Metadata.HOST_LOST) && words.add(Long.toHexString(incarnation))) {
+    if (words.contains(FileHealth.HOST_LOST_MARK) && words.add(Long.toHexString(incarnation))) {
       store(file, words);
     }
   }
@@ -45,7 +46,7 @@ final class LostMappers {
 
   private static Set<String> words(Inode file) {
     ByteString value = xattrs(file).get(NAME);
-    String text = value == null ? Metadata.HOST_LOST : value.toStringUtf8();
+    String text = value == null ? FileHealth.HOST_LOST_MARK : value.toStringUtf8();
     return new LinkedHashSet<>(List.of(text.split(" ")));
   }
 
