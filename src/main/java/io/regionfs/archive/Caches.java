@@ -134,7 +134,9 @@ public final class Caches {
 
   /** How many of the origins' files in and below a directory have changed since this time. */
   public static long countNewer(String directory, Instant since) throws SystemCallException {
-    byte[] count = FilesAt.xattr(FilesAt.AT_FDCWD, directory, NewNamesPage.NEWER_ATTRIBUTE + since.toEpochMilli());
+    byte[] count =
+        FilesAt.xattr(
+            FilesAt.AT_FDCWD, directory, NewNamesPage.NEWER_ATTRIBUTE + since.toEpochMilli());
     return count == null ? 0 : Long.parseLong(new String(count, StandardCharsets.US_ASCII));
   }
 

@@ -78,7 +78,8 @@ public final class LostStores {
     if (mark == null) {
       return null;
     }
-    boolean withHost = new String(mark, StandardCharsets.UTF_8).startsWith(FileHealth.HOST_LOST_MARK);
+    boolean withHost =
+        new String(mark, StandardCharsets.UTF_8).startsWith(FileHealth.HOST_LOST_MARK);
     return withHost ? Loss.WITH_HOST : Loss.REFUSED;
   }
 

@@ -101,7 +101,8 @@ public interface Metadata extends AutoCloseable {
 
   /**
    * The attribute of a file that lacks stores into its mappings, of which no program was told. Its
-   * value is the name of the error, or begins with {@link io.regionfs.model.FileHealth#HOST_LOST_MARK}.
+   * value is the name of the error, or begins with {@link
+   * io.regionfs.model.FileHealth#HOST_LOST_MARK}.
    */
   String LOST_STORES = "regionfs.lost_stores";
 

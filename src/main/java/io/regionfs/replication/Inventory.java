@@ -122,7 +122,9 @@ public final class Inventory implements AutoCloseable {
       Map<InodeId, FileLayout> found = findLost();
       changed = !found.equals(lost);
       lost = found;
-      memory.lostUnreported().removeIf(inode -> !found.containsKey(inode) && !unnamed.contains(inode));
+      memory
+          .lostUnreported()
+          .removeIf(inode -> !found.containsKey(inode) && !unnamed.contains(inode));
       if (found.isEmpty()) {
         if (repetitions.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
           next.runWithin(Duration.ofMillis(FIRST_PAUSE_MILLIS));

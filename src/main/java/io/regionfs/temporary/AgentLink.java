@@ -167,7 +167,8 @@ final class AgentLink {
     try (errors;
         BufferedReader lines =
             new BufferedReader(
- new InputStreamReader(heartbeats.listenTo(process.getInputStream()), StandardCharsets.UTF_8))) {
+                new InputStreamReader(
+                    heartbeats.listenTo(process.getInputStream()), StandardCharsets.UTF_8))) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
         int start = line.indexOf(AgentCall.PREFIX + "{");
         if (start >= 0) {

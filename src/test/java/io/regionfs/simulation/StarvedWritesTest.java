@@ -106,7 +106,12 @@ class StarvedWritesTest extends WorstMoments {
   private void writeBack(long number) {
     try (TransferBuffer page = writer.node.files().newBuffer(Long.BYTES);
         Region region =
-            writer.node.core().home().regions().open(file, cluster.consensus.layoutOf(file), false)) {
+            writer
+                .node
+                .core()
+                .home()
+                .regions()
+                .open(file, cluster.consensus.layoutOf(file), false)) {
       Memory.putLong(page.address(), number);
       region.overwrite(0, page, 0, ChangedBytes.whole(Long.BYTES));
     }

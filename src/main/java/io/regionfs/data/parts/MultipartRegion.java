@@ -164,7 +164,9 @@ public final class MultipartRegion implements Region {
     return confirmSize(size, pieces);
   }
 
-  /** Returns false only if the turn was lost, or if the file has shrunk from a size near the most. */
+  /**
+   * Returns false only if the turn was lost, or if the file has shrunk from a size near the most.
+   */
   private boolean tryWriteInTurn(long offset, TransferBuffer source, int position, int length) {
     long end = offset + length;
     long most = Math.min(end, MAX_SIZE - 1 - readSize().bytes());

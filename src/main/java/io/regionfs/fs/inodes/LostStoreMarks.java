@@ -1,8 +1,8 @@
 package io.regionfs.fs.inodes;
 
 import io.regionfs.meta.Metadata;
-import io.regionfs.model.FileHealth;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FileHealth;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.nio.charset.StandardCharsets;

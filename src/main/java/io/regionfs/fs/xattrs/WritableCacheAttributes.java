@@ -21,7 +21,8 @@ record WritableCacheAttributes(Metadata metadata) {
   private static final byte[] ORIGIN = Metadata.ORIGIN.getBytes(StandardCharsets.UTF_8);
 
   static boolean isOne(String name) {
-    return Stream.of(NewNamesPage.ATTRIBUTE, NewNamesPage.HIDDEN_ATTRIBUTE, NewNamesPage.NEWER_ATTRIBUTE)
+    return Stream.of(
+            NewNamesPage.ATTRIBUTE, NewNamesPage.HIDDEN_ATTRIBUTE, NewNamesPage.NEWER_ATTRIBUTE)
         .anyMatch(name::startsWith);
   }
 

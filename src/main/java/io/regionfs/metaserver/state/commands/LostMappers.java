@@ -2,11 +2,11 @@ package io.regionfs.metaserver.state.commands;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Metadata;
-import io.regionfs.model.FileHealth;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.RefusedException;
 import io.regionfs.metaserver.state.records.Xattrs;
+import io.regionfs.model.FileHealth;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -16,8 +16,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sets {@link Metadata#LOST_STORES} for nodes that cannot do so, because they were lost while they
- * had a writable mapping. The value is {@link FileHealth#HOST_LOST_MARK} and their incarnations, so that
- * each can take back its part: a process that returns still has its stores. A mark of a failed
+ * had a writable mapping. The value is {@link FileHealth#HOST_LOST_MARK} and their incarnations, so
+ * that each can take back its part: a process that returns still has its stores. A mark of a failed
  * write-back stays as it is.
  */
 final class LostMappers {
