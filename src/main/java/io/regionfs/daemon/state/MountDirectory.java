@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.posix.ShellWords;
 import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
+import java.nio.file.AccessMode;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
@@ -36,6 +37,13 @@ public final class MountDirectory {
               + ": "
               + ShellWords.command("mkdir", "-p", path));
     }
+    try {
+      if (parent != null) {
+        parent.getFileSystem().provider().checkAccess(parent, AccessMode.WRITE);
+      }
+    } catch (IOException e) {
+      throw cannotMake(path, e);
+    }
   }
 
   public static void make(Path path) {
@@ -46,13 +54,17 @@ public final class MountDirectory {
     try {
       Files.createDirectory(path);
     } catch (IOException e) {
-      throw new CommandException(
-          "cannot make directory "
-              + path
-              + ": "
-              + Directories.reason(e)
-              + ": name one that this user can write to",
-          e);
+      throw cannotMake(path, e);
     }
+  }
+
+  private static CommandException cannotMake(Path path, IOException cause) {
+    return new CommandException(
+        "cannot make directory "
+            + path
+            + ": "
+            + Directories.reason(cause)
+            + ": name one that this user can write to",
+        cause);
   }
 }
