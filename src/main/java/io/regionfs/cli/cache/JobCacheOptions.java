@@ -53,7 +53,7 @@ public final class JobCacheOptions {
 
   @Option(
       names = "--cache-share",
-      description = "Admit other users by the modes within an origin alone; to a bucket, all.")
+      description = "Let other users read the caches: see --share in 'regionfs cache add'.")
   private boolean share;
 
   @Option(

@@ -59,7 +59,7 @@ public final class PersistCommand implements Callable<Integer> {
       names = "--keep",
       paramLabel = "N",
       description =
-          "Keep the newest N generations, and the last two at rest. Default: as before, or 3.")
+          "Keep the newest N generations, and the last two at rest. Default: the target's last value, or 3.")
   private @Nullable Integer keep;
 
   @Option(

@@ -42,7 +42,8 @@ final class PersistOptions {
   @Option(
       names = "--persist-keep",
       paramLabel = "N",
-      description = "Keep so many generations, and the last two at rest. Default: as before, or 3.")
+      description =
+          "Keep so many generations, and the last two at rest. Default: the target's last value, or 3.")
   private @Nullable Integer keep;
 
   @Option(
@@ -67,7 +68,7 @@ final class PersistOptions {
       names = "--persist-fallback",
       paramLabel = "TIME",
       description =
-          "After a kill, go back to the last generation at rest only if the unrest was shorter. 0: never skip anything. Default: 15m.")
+          "After a kill, go back to the last generation at rest, unless files have kept changing for this long. 0: never skip anything. Default: 15m.")
   private @Nullable String fallback;
 
   @Mixin private final BucketWriteOptions buckets = new BucketWriteOptions();
