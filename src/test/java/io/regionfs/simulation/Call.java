@@ -35,6 +35,7 @@ final class Call {
           "writePages",
           "allocate",
           "useWord",
+          "changeWord",
           "flush",
           "fsync",
           "close");
@@ -106,7 +107,7 @@ final class Call {
       }
       note(
           Cause.PRIMARY_AWAY,
-          (sets("replicas") || (needsBytes() && state.state().isGone(inode.value())))
+          needsSamePrimary(state, inode)
               && primaries.stream().anyMatch(outages::isAway));
       if (appends() && !layout.equals(Layout.NONE)) {
         homes.add(layout.home());
@@ -115,6 +116,13 @@ final class Call {
       note(Cause.HOST_FULL, bytes > 0 && lacksMemory(inode, bytes, outages));
       note(Cause.QUOTA_USED_UP, state.lacksQuota(inode, method.equals("makeFile") ? 1 : 0, bytes));
     }
+  }
+
+  /** See {@link Cause#PRIMARY_AWAY}. */
+  private boolean needsSamePrimary(StateView state, InodeId file) {
+    return sets("replicas")
+        || method.equals("changeWord")
+        || (needsBytes() && state.state().isGone(file.value()));
   }
 
   private void note(Cause cause, boolean applies) {

@@ -19,7 +19,7 @@ enum Cause {
   HOLDER_AWAY(Errno.EIO),
   /**
    * A primary has no lease. It has to hear of a new number of copies, or its file was removed
-   * during the call and so cannot fail over.
+   * during the call and so cannot fail over, or it alone knows whether it has changed a word.
    */
   PRIMARY_AWAY(Errno.EIO),
   /** During one append, the file has got another home, and one of its homes another process. */

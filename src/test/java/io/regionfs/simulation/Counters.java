@@ -33,6 +33,10 @@ final class Counters {
   /** Lets {@link Calls} check the time and the errors of an operation. */
   interface Watched {
     Object useWord(Supplier<Object> operation);
+
+    default Object changeWord(Supplier<Object> operation) {
+      return useWord(operation);
+    }
   }
 
   private static final class Counter {
@@ -100,7 +104,7 @@ final class Counters {
     WordCall add = WordCall.change(counter.offset, WordChange.add(1));
     WordCall call = scheduler.oneIn(4) ? add.waitingForMultipleOf(2) : add;
     counter.most++;
-    long old = watched(node, () -> words.use(call)).old();
+    long old = ((WordCall.Result) watch(node).changeWord(() -> words.use(call))).old();
     if (old < counter.least || old >= counter.most) {
       fail(node, counter, "an add has found " + old);
     }
@@ -168,9 +172,13 @@ final class Counters {
     return value;
   }
 
-  /** A change may be in doubt without another cause only if a home has failed during a move. */
   @SuppressWarnings("unchecked") // the operation's own result
   private <T> T watched(NodeHost.Node node, Supplier<T> operation) {
+    return (T) watch(node).useWord(operation::get);
+  }
+
+  /** A change may be in doubt without another cause only if a home has failed during a move. */
+  private Watched watch(NodeHost.Node node) {
     long begin = scheduler.now();
     Watched plain =
         inner -> {
@@ -187,7 +195,7 @@ final class Counters {
                 : unknown;
           }
         };
-    return (T) calls.watch(Watched.class, plain, node, List.of(file)).useWord(operation::get);
+    return calls.watch(Watched.class, plain, node, List.of(file));
   }
 
   /** Some runs have a program of the previous release. */
