@@ -125,6 +125,14 @@ class Words(OnFile):
             file.write(bytes(8))
             self.assertRaisesRegex(OSError, "the file is replicated", Word(file, 0).add, 1)
 
+    def test_a_refused_wait_names_the_seal(self) -> None:
+        sealed = Path(OTHER, "sealed")
+        sealed.write_bytes(bytes(8))
+        os.setxattr(sealed, "user.regionfs.sealed", b"1")
+        with sealed.open("rb") as file:
+            self.assertRaisesRegex(PermissionError, "the file is sealed", Word(file, 0).wait_at_least, 1, PATIENCE)
+        self.assertIn("the file is sealed", regionfs("wait", sealed).stderr)
+
     def test_an_event(self) -> None:
         here, there = Event(self.home, 0), Event(self.other, 0)
         for _ in range(2):

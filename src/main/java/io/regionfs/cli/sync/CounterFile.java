@@ -156,6 +156,9 @@ final class CounterFile implements AutoCloseable {
     if (is(failure, Errno.EOPNOTSUPP)) {
       return "the file is replicated, or a host runs a RegionFS before 0.10.0: see the mount's log";
     }
+    if (is(failure, Errno.EPERM)) {
+      return "the file is sealed or shows a cache's origin, so the wait could never end";
+    }
     return failure.getMessage();
   }
 
