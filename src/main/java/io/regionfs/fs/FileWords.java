@@ -101,7 +101,7 @@ public final class FileWords {
   /** Brings this host's stores into the word's page to the home. Waits as a drop of pages does. */
   public void writeBackPageOf(WordCall call) {
     InodePages pages = inode.pages();
-    if (pages.mayBeDirty()) {
+    if (pages.mayBeDirtyAt(call.offset())) {
       pages.drop(call.offset(), call.end());
     }
   }
@@ -121,6 +121,6 @@ public final class FileWords {
 
   /** Brings other hosts' changes into this host's mappings, as a lock does. */
   public void acquire() {
-    host.pages.atLock(inode.id(), false);
+    host.pages.acquire(inode.id());
   }
 }

@@ -19,6 +19,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -171,6 +172,18 @@ final class PageCoherence implements KeptPages, AutoCloseable {
    * @param dropsAll see {@link FileLocks.PageRefresh}
    */
   void atLock(InodeId inode, boolean dropsAll) {
+    refreshAtLock(inode, dropsAll, InodePages::writeBack);
+  }
+
+  /** The half of {@link #atLock} after which this host sees what others have stored. */
+  void acquire(InodeId inode) {
+    refreshAtLock(inode, false, pages -> {});
+  }
+
+  /**
+   * @param release runs unless all pages are dropped, which writes them back anyway
+   */
+  private void refreshAtLock(InodeId inode, boolean dropsAll, Consumer<InodePages> release) {
     InodePages pages = inodes.pages(inode);
     ForgetListener listener = kernel;
     if (pages == null || listener == null || (!dropsAll && staysAtLock(pages, listener))) {
@@ -178,9 +191,9 @@ final class PageCoherence implements KeptPages, AutoCloseable {
     }
     boolean mapped = pages.areMany() && listener.isMapped(inode);
     if (!dropsAll && areCurrent(inode) && (mapped || pages.countLock() > LOCKS_THAT_DROP)) {
-      pages.writeBack();
+      release.accept(pages);
     } else if (!dropsAll && mapped) {
-      pages.writeBack();
+      release.accept(pages);
       updateOrDrop(pages, listener);
     } else {
       pages.drop();

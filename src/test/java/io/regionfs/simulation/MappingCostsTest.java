@@ -3,6 +3,7 @@ package io.regionfs.simulation;
 import static io.regionfs.simulation.MappedPages.PAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.data.WordCall;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
@@ -59,6 +60,38 @@ class MappingCostsTest extends WorstMoments {
       sum += mapping.load(at);
     }
     return sum;
+  }
+
+  @Test
+  void anAcquireAndAWordOutsideTheMappingOrderNothingOfTheKernel() {
+    makeFile("replicas", "1");
+    truncate(home.node(), file, 2 * BYTES);
+    MappedPages mapping = map(mapper, Program.O_RDWR);
+    OpenFile open = open(mapper.node(), file);
+    // so that no timed write-back comes in between
+    open.lock(new LockRequest(1, false, LockRequest.Kind.SHARED, 0, 7, 1), false);
+    assertThat(sum(mapping)).isZero();
+    mapping.store(0, 7);
+    mapping.orders = 0;
+
+    open.words().writeBackPageOf(WordCall.load(BYTES));
+    open.words().acquire();
+
+    assertThat(mapping.orders).isZero();
+    open.words().writeBackPageOf(WordCall.load(0));
+    assertThat(open.words().use(WordCall.load(0)).current()).isEqualTo(7);
+  }
+
+  @Test
+  void anAcquireKeepsOwnStoresIntoAPageThatAnotherHostHasChanged() {
+    makeFile("replicas", "1");
+    MappedPages mapping = map(mapper, Program.O_RDWR);
+    mapping.store(0, 7);
+    new Program(third.node()).write(open(third.node(), file), 8, Long.BYTES, 9, false);
+
+    open(mapper.node(), file).words().acquire();
+
+    assertThat(List.of(mapping.load(0), mapping.load(8))).containsExactly(7L, 9L);
   }
 
   private static void fillPage(MappedPages mapping, long word) {

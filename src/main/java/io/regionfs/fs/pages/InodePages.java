@@ -645,6 +645,15 @@ public final class InodePages {
     return writable && mayBeKept();
   }
 
+  /** The same for the page of one byte. */
+  public synchronized boolean mayBeDirtyAt(long offset) {
+    long page = offset / PAGE;
+    return mayBeDirty()
+        && (!areAllRecorded()
+            || twins.address(page) != 0
+            || requests.stream().anyMatch(r -> r.from() / PAGE <= page && page * PAGE < r.to()));
+  }
+
   /**
    * Whether each page in the kernel is recorded, except for those of {@link #requestsInProgress}.
    */
