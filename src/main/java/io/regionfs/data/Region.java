@@ -256,6 +256,11 @@ public interface Region extends AutoCloseable {
     throw new FsException(Errno.EOPNOTSUPP, "this kind of file has no waits");
   }
 
+  /** As {@link #watchWord}, if that needs no call and no wait. Otherwise null. */
+  default @Nullable WordWatch tryWatchWord(WordCall load, WordWatch.Listener listener) {
+    return null;
+  }
+
   /** The host that a whole file has last known to have a byte. Does not wait. */
   default NodeId primaryAt(long offset) {
     return NodeId.NONE;

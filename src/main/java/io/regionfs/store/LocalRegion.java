@@ -224,6 +224,11 @@ public final class LocalRegion implements Region {
   }
 
   @Override
+  public @Nullable WordWatch tryWatchWord(WordCall load, WordWatch.Listener listener) {
+    return region.words().canUseAtOnce(load) ? watchWord(load, listener) : null;
+  }
+
+  @Override
   public void reserve(long offset, long length) {
     if (region.changes().areOrdered()) {
       allocate(FallocateMode.ALLOCATE_KEEP_SIZE, offset, length); // also at the backups

@@ -7,6 +7,7 @@ import io.regionfs.data.WordCall;
 import io.regionfs.data.WordChange;
 import io.regionfs.data.WordCondition;
 import io.regionfs.data.words.WordWaits;
+import io.regionfs.data.words.WordWatches;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.Errno;
@@ -21,6 +22,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -97,6 +100,45 @@ class WordsTest extends WorstMoments {
             .toList());
 
     assertThat(words).hasSize(2);
+  }
+
+  @Test
+  void aWaitAtTheHomeBeginsAndEndsInTheCallersThreads() {
+    OpenFile open = openEverywhere().get(0);
+
+    WordWaits.Wait wait = await(open, 0, WordCondition.atLeast(1));
+
+    assertThat(home().lent().wordWatches().size()).isEqualTo(1);
+    var unused = open.words().use(ADD);
+    assertThat(wait.outcome()).isCompletedWithValue(true);
+  }
+
+  @Test
+  void scansAreRareWhileAtomicOperationsEndTheWatches() {
+    var unusedOpens = openEverywhere();
+    WordWatches watches = home().lent().wordWatches();
+    AtomicLong value = new AtomicLong();
+    AtomicInteger reads = new AtomicInteger();
+    WordWatches.Word word =
+        new WordWatches.Word(
+            file,
+            0,
+            () -> {
+              reads.incrementAndGet();
+              return OptionalLong.of(value.get());
+            });
+
+    for (int round = 1; round <= 200; round++) {
+      Runnable unused = watches.add(word, WordCondition.atLeast(round), met -> {});
+      cluster.pass(Duration.ofMillis(1));
+      watches.onChanged(file, 0, value.incrementAndGet(), watches.mark());
+    }
+
+    assertThat(reads.get() - 200).as("scans, besides one read for each watch").isLessThan(40);
+    Runnable unused = watches.add(word, WordCondition.atLeast(201), met -> {});
+    value.incrementAndGet();
+    cluster.pass(WordWatches.BRIEF);
+    assertThat(watches.size()).isZero();
   }
 
   @Test

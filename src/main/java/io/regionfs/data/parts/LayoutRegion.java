@@ -406,6 +406,15 @@ public final class LayoutRegion implements Region {
   }
 
   @Override
+  public @Nullable WordWatch tryWatchWord(WordCall load, WordWatch.Listener listener) {
+    try {
+      return view.region.tryWatchWord(load, listener);
+    } catch (FsException e) {
+      return null; // as in tryLoadWord
+    }
+  }
+
+  @Override
   public NodeId primaryAt(long offset) {
     return primaryIn(view.layout, offset);
   }

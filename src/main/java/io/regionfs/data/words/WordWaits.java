@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * The waits of one process for words. A wait has no thread, and all waits for a word share one
  * watch at its home. A <em>look</em> reads the word and begins that watch. It is repeated when a
  * wait joins and when the watch ends, and follows the file through moves and restarts as any
- * operation does.
+ * operation does. It runs in a worker, except for the first one at a word of this host.
  *
  * <p>A value counts only for the waits that began before its look. For a later one it may be older
  * than what that program has seen. Safe for use by many threads.
@@ -47,6 +47,11 @@ public final class WordWaits implements AutoCloseable {
   private static final int THREADS_PER_HOME = 4;
 
   private record Place(InodeId inode, long offset) {}
+
+  /** {@link Region#watchWord} or {@link Region#tryWatchWord}. */
+  private interface Watcher {
+    @Nullable WordWatch watch(Region region, WordCall load, WordWatch.Listener listener);
+  }
 
   /** The waits for one word. Guarded by the monitor of the {@link WordWaits}. */
   private static final class Group {
@@ -146,11 +151,14 @@ public final class WordWaits implements AutoCloseable {
       InodeId inode, Region region, WordCall load, OptionalLong seen, long timeoutNanos) {
     Wait wait = new Wait(region, load.until(), seen);
     Group group;
+    boolean isFirst;
     synchronized (this) {
       if (closed) {
         throw ended();
       }
       group = groups.computeIfAbsent(new Place(inode, load.offset()), Group::new);
+      isFirst = group.waits.isEmpty();
+      group.looking |= isFirst;
       group.waits.add(wait);
     }
     var unused = wait.met.whenComplete((met, failure) -> leave(group, wait));
@@ -159,7 +167,11 @@ public final class WordWaits implements AutoCloseable {
           environment.schedule(Duration.ofNanos(Math.max(0, timeoutNanos)), wait::onDeadline);
       var unusedToo = wait.met.whenComplete((met, failure) -> timer.cancel());
     }
-    lookAgain(group);
+    if (isFirst) {
+      look(group, Region::tryWatchWord);
+    } else {
+      lookAgain(group);
+    }
     return wait;
   }
 
@@ -194,10 +206,10 @@ public final class WordWaits implements AutoCloseable {
               group.waits.iterator().next().region.primaryAt(group.place.offset),
               absent -> new Workers(environment, "word-look", THREADS_PER_HOME));
     }
-    threads.executeUnlessClosed(() -> look(group));
+    threads.executeUnlessClosed(() -> look(group, Region::watchWord));
   }
 
-  private void look(Group group) {
+  private void look(Group group, Watcher watcher) {
     List<Wait> waits;
     WordWatch earlier;
     synchronized (this) {
@@ -207,7 +219,7 @@ public final class WordWaits implements AutoCloseable {
       group.outdated = false;
     }
     cancel(earlier);
-    WordWatch watch = waits.isEmpty() ? null : watch(group, waits);
+    WordWatch watch = waits.isEmpty() ? null : watch(group, waits, watcher);
     boolean outdated;
     synchronized (this) {
       if (!group.waits.isEmpty()) {
@@ -223,14 +235,16 @@ public final class WordWaits implements AutoCloseable {
     }
   }
 
-  /** Null if the waits have failed. */
-  private @Nullable WordWatch watch(Group group, List<Wait> waits) {
+  /** Null if the waits have failed, or need another look. */
+  private @Nullable WordWatch watch(Group group, List<Wait> waits, Watcher watcher) {
     WordCondition any = waits.stream().map(wait -> wait.until).reduce(WordCondition::or).get();
     WordCall load = WordCall.load(group.place.offset).waitingFor(any);
     try {
-      WordWatch watch =
-          waits.get(waits.size() - 1).region.watchWord(load, met -> onEnded(group, waits, met));
-      if (any.isMetBy(watch.value())) {
+      Region region = waits.get(waits.size() - 1).region;
+      WordWatch watch = watcher.watch(region, load, met -> onEnded(group, waits, met));
+      if (watch == null) {
+        lookAgain(group);
+      } else if (any.isMetBy(watch.value())) {
         onEnded(group, waits, OptionalLong.of(watch.value()));
       } else {
         waits.forEach(wait -> wait.onValue(watch.value()));

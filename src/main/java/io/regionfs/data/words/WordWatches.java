@@ -1,5 +1,6 @@
 package io.regionfs.data.words;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.data.WordCondition;
 import io.regionfs.data.WordWatch;
@@ -31,6 +32,9 @@ public final class WordWatches implements AutoCloseable {
   private static final long SHORTEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(35);
+
+  /** The shortest pause while atomic operations end the watches, so that scans find nothing. */
+  private static final long CALM_PAUSE_NANOS = BRIEF.toNanos() / 2;
 
   private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -84,6 +88,10 @@ public final class WordWatches implements AutoCloseable {
   private volatile long latest;
 
   private volatile long latestAt;
+
+  /** Whether an atomic operation has met a condition since a scan has last found one met. */
+  private volatile boolean isCalm;
+
   private volatile Consumer<List<InodeId>> reports = files -> {};
 
   // Only scans use these.
@@ -122,8 +130,12 @@ public final class WordWatches implements AutoCloseable {
       latest = watch.number;
       latestAt = watch.since;
     }
-    boolean unused = tryCheck(watch); // the word may have changed since the caller has read it
-    scans.runWithin(Duration.ofNanos(SHORTEST_PAUSE_NANOS));
+    check(watch); // the word may have changed since the caller has read it
+    scans.runWithin(Duration.ofNanos(shortestPause()));
+  }
+
+  private long shortestPause() {
+    return isCalm ? CALM_PAUSE_NANOS : SHORTEST_PAUSE_NANOS;
   }
 
   /** To be taken before an atomic operation, for {@link #onChanged}. */
@@ -138,8 +150,9 @@ public final class WordWatches implements AutoCloseable {
   public void onChanged(InodeId inode, long offset, long value, long mark) {
     for (Watch watch : watchesOf(new Place(inode, offset))) {
       if (watch.number > mark) {
-        boolean unused = tryCheck(watch);
+        check(watch);
       } else if (watch.until.isMetBy(value)) {
+        isCalm = true;
         end(watch, OptionalLong.of(value));
       }
     }
@@ -150,19 +163,27 @@ public final class WordWatches implements AutoCloseable {
     return some == null ? List.of() : List.copyOf(some);
   }
 
-  /** Returns false if the word cannot be read now. */
-  private boolean tryCheck(Watch watch) {
+  private enum Check {
+    MET,
+    NOT_MET,
+    /** The word cannot be read now. */
+    MISSED
+  }
+
+  @CanIgnoreReturnValue
+  private Check check(Watch watch) {
     OptionalLong value;
     try {
       value = watch.reader.tryRead();
     } catch (FsException e) { // the waiting host gets the reason when it reads the word
       end(watch, OptionalLong.empty());
-      return true;
+      return Check.NOT_MET;
     }
     if (value.isPresent() && watch.until.isMetBy(value.getAsLong())) {
       end(watch, value);
+      return Check.MET;
     }
-    return value.isPresent();
+    return value.isPresent() ? Check.NOT_MET : Check.MISSED;
   }
 
   private void end(Watch watch, OptionalLong met) {
@@ -192,7 +213,10 @@ public final class WordWatches implements AutoCloseable {
     boolean missed = false;
     try {
       for (Watch watch : takeDue(isFull, now)) {
-        if (!tryCheck(watch)) {
+        Check found = check(watch);
+        if (found == Check.MET) {
+          isCalm = false;
+        } else if (found == Check.MISSED) {
           missed = true;
           retry(watch);
         }
@@ -241,7 +265,7 @@ public final class WordWatches implements AutoCloseable {
   private void planScan(boolean missed) {
     if (!isEmpty()) {
       long now = environment.nanos();
-      long pause = missed ? 0 : (now - latestAt) / 2;
+      long pause = missed ? 0 : Math.max(shortestPause(), (now - latestAt) / 2);
       scans.runWithin(
           Duration.ofNanos(Math.max(SHORTEST_PAUSE_NANOS, Math.min(pause, fullScanAt - now))));
     }
