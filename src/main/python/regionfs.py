@@ -314,14 +314,13 @@ class Event:
             expected = word
 
 
-class _FileLock:
-    """Excludes threads and processes from a word, also those that share a descriptor. It ends with its holder.
+class _Descriptor:
+    """A further open of a word's file, for one thread at a time. It is made at its first use, and anew in a forked child.
 
-    A lock of lockf() would end when any thread closes the file. So this is a lock of an open file description, which is opened
-    for this purpose. A forked child closes its copy, which would keep the lock of a killed parent.
+    It bypasses the page cache, which each call about a word would have to empty again.
     """
 
-    _all: weakref.WeakSet[_FileLock] = weakref.WeakSet()
+    _all: weakref.WeakSet[_Descriptor] = weakref.WeakSet()
     _no_fork = threading.RLock()
 
     def __init__(self, word: Word) -> None:
@@ -330,6 +329,45 @@ class _FileLock:
         self._own: tuple[int, Callable[[], object]] | None = None
         with self._no_fork:
             self._all.add(self)
+
+    def pread(self, length: int, offset: int) -> bytes:
+        with self._threads:
+            return os.pread(self._open(), length, offset)
+
+    def close(self) -> None:
+        with self._threads:
+            if self._own:
+                (_, close), self._own = self._own, None
+                close()
+
+    def _open(self) -> int:
+        if not self._own:
+            with self._no_fork:
+                fd = os.open(f"/proc/self/fd/{self._word._fileno()}", os.O_RDWR | os.O_DIRECT)
+                close = weakref.finalize(self, os.close, fd)
+                close.atexit = False  # another handler of the exit may still use the descriptor
+                self._own = fd, close
+        return self._own[0]
+
+    @classmethod
+    def _forget_parent(cls) -> None:
+        cls._no_fork.release()
+        for one in list(cls._all):
+            one._threads = threading.Lock()
+            with suppress(OSError):  # the descriptor is closed anyway, and the parent gets its own errors
+                one.close()
+
+
+os.register_at_fork(
+    before=_Descriptor._no_fork.acquire, after_in_parent=_Descriptor._no_fork.release, after_in_child=_Descriptor._forget_parent)
+
+
+class _FileLock(_Descriptor):
+    """Excludes threads and processes from a word, also those that share a descriptor. It ends with its holder.
+
+    A lock of lockf() would end when any thread closes the file. So this is a lock of an open file description, which is opened
+    for this purpose. A forked child closes its copy, which would keep the lock of a killed parent.
+    """
 
     @contextmanager
     def held(self) -> Iterator[int]:
@@ -342,35 +380,8 @@ class _FileLock:
             finally:
                 self._set(fd, fcntl.F_UNLCK)
 
-    def close(self) -> None:
-        with self._threads:
-            if self._own:
-                (_, close), self._own = self._own, None
-                close()
-
-    def _open(self) -> int:
-        if not self._own:
-            with self._no_fork:
-                fd = os.open(f"/proc/self/fd/{self._word._fileno()}", os.O_RDWR)
-                close = weakref.finalize(self, os.close, fd)
-                close.atexit = False  # another handler of the exit may still use the lock
-                self._own = fd, close
-        return self._own[0]
-
     def _set(self, fd: int, kind: int) -> None:
         fcntl.fcntl(fd, fcntl.F_OFD_SETLKW, struct.pack("hhqqi4x", kind, os.SEEK_SET, self._word._offset, _WORD_BYTES, 0))
-
-    @classmethod
-    def _forget_parent(cls) -> None:
-        cls._no_fork.release()
-        for lock in list(cls._all):
-            lock._threads = threading.Lock()
-            with suppress(OSError):  # the descriptor is closed anyway, and the parent gets its own errors
-                lock.close()
-
-
-os.register_at_fork(
-    before=_FileLock._no_fork.acquire, after_in_parent=_FileLock._no_fork.release, after_in_child=_FileLock._forget_parent)
 
 
 class Queue:
@@ -380,6 +391,8 @@ class Queue:
 
     Each item is delivered once, in the order of the puts. A killed program blocks nobody: its last put or get has happened
     completely or not at all. The item that a killed consumer has taken is gone with it.
+
+    The queue opens the file again for its own use. As any close of the file does, closing it ends the process's lockf() locks.
     """
 
     # Three words come first: the number of puts, the number of gets, and the two sizes. Each slot has a length and an item.
@@ -400,7 +413,7 @@ class Queue:
             raise ValueError(f"the queue in this file has maxsize {found >> 32} and item_bytes {found % 2**32}")
         self._slots = offset + self._HEAD_BYTES
         self._slot_bytes = self._LENGTH.size + _round_up(self._item_bytes, _WORD_BYTES)
-        self._lock = _FileLock(self._puts)
+        self._lock, self._reader = _FileLock(self._puts), _Descriptor(self._puts)
         self._closed = False
         # Both words only grow, so a value that any thread has seen is a lower bound.
         self._seen_puts = self._seen_gets = 0
@@ -464,6 +477,7 @@ class Queue:
         """Ends this process's use of the queue. The items stay, and so does the caller's descriptor."""
         self._closed = True
         self._lock.close()
+        self._reader.close()
 
     def _check_open(self) -> None:
         if self._closed:
@@ -490,11 +504,11 @@ class Queue:
 
     def _read(self, number: int) -> bytes | None:
         """The slot may be in use again, and then has any bytes. Returns None if they are no item."""
-        fd, at = self._puts._fileno(), self._slot(number)
-        record = os.pread(fd, min(self._slot_bytes, self._FIRST_READ_BYTES), at)
+        at = self._slot(number)
+        record = self._reader.pread(min(self._slot_bytes, self._FIRST_READ_BYTES), at)
         if len(record) < self._LENGTH.size or (length := self._LENGTH.unpack_from(record)[0]) > self._item_bytes:
             return None
         end = self._LENGTH.size + length
         if len(record) < end:
-            record += os.pread(fd, end - len(record), at + len(record))
+            record += self._reader.pread(end - len(record), at + len(record))
         return record[self._LENGTH.size:end] if len(record) >= end else None

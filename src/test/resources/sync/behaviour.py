@@ -196,6 +196,13 @@ class Queues(OnFile):
         shared.close()
         self.assertRaises(ValueError, shared.get)
 
+    def test_a_removed_file_still_carries_items(self) -> None:
+        here, there = Queue(self.home, 0, 2, 8), Queue(self.other, 0, 2, 8)
+        self.path.unlink()
+        for producer, consumer in (here, there), (there, here):
+            producer.put(b"item")
+            self.assertEqual(consumer.get(), b"item")
+
     def test_the_child_of_a_killed_producer_keeps_no_lock(self) -> None:
         shared, (held, says_held), (ends, end) = Queue(self.other, 0, 2, 8), os.pipe(), os.pipe()
         if (producer := os.fork()) == 0:
