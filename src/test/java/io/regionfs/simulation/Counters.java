@@ -14,8 +14,10 @@ import io.regionfs.model.Name;
 import io.regionfs.model.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.function.Supplier;
 
@@ -61,6 +63,9 @@ final class Counters {
 
   private int moving;
 
+  /** All that the file has had. A caller that has not heard of a move still sends to the old one. */
+  private final Set<NodeId> primaries = new HashSet<>();
+
   Counters(
       SimulatedCluster cluster, Features features, Faults faults, Calls calls, NodeHost.Node node) {
     this.cluster = cluster;
@@ -80,6 +85,9 @@ final class Counters {
       new Program(node).write(open, counters.size() * DISTANCE, Long.BYTES, 0, false);
     }
     node.calls().sync();
+    primaries.addAll(cluster.consensus.layoutOf(file).primaries());
+    cluster.consensus.afterEachCommit(
+        () -> primaries.addAll(cluster.consensus.layoutOf(file).primaries()));
   }
 
   /** For one program of each node. */
@@ -177,7 +185,7 @@ final class Counters {
     return (T) watch(node).useWord(operation::get);
   }
 
-  /** A change may be in doubt without another cause only if a home has failed during a move. */
+  /** A change may be in doubt without another cause only if a home that it leaves has failed. */
   private Watched watch(NodeHost.Node node) {
     long begin = scheduler.now();
     Watched plain =
@@ -189,6 +197,9 @@ final class Counters {
               throw e;
             }
             FsException unknown = new FsException(Errno.EIO, e.detail(), e);
+            if (isFormerPrimaryAway()) {
+              throw new Cause.Explained(unknown, Cause.PRIMARY_AWAY);
+            }
             boolean restarted = cluster.nodes.stream().anyMatch(host -> host.restartedAt() > begin);
             throw restarted && (moving > 0 || movedAt > begin)
                 ? new Cause.Explained(unknown, Cause.APPEND_IN_DOUBT)
@@ -196,6 +207,12 @@ final class Counters {
           }
         };
     return calls.watch(Watched.class, plain, node, List.of(file));
+  }
+
+  private boolean isFormerPrimaryAway() {
+    List<NodeId> present = cluster.consensus.layoutOf(file).primaries();
+    return primaries.stream()
+        .anyMatch(host -> !present.contains(host) && faults.outages.isAway(host));
   }
 
   /** Some runs have a program of the previous release. */
