@@ -107,8 +107,7 @@ final class Call {
       }
       note(
           Cause.PRIMARY_AWAY,
-          needsSamePrimary(state, inode)
-              && primaries.stream().anyMatch(outages::isAway));
+          needsSamePrimary(state, inode) && primaries.stream().anyMatch(outages::isAway));
       if (appends() && !layout.equals(Layout.NONE)) {
         homes.add(layout.home());
         note(Cause.APPEND_IN_DOUBT, homes.size() > 1 && hasHomeRestarted());

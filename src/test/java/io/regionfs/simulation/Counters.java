@@ -63,7 +63,9 @@ final class Counters {
 
   private int moving;
 
-  /** All that the file has had. A caller that has not heard of a move still sends to the old one. */
+  /**
+   * All that the file has had. A caller that has not heard of a move still sends to the old one.
+   */
   private final Set<NodeId> primaries = new HashSet<>();
 
   Counters(
