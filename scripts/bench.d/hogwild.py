@@ -7,6 +7,7 @@ import time
 from collections.abc import Sequence
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
+from typing import Any
 
 WEIGHTS, FEATURES, STEPS = 20_000, 10, 100_000
 RATE, NOISE = 0.05, 0.01
@@ -19,7 +20,8 @@ def true_weights() -> list[float]:
 
 def train(path: Path, seed: int, start: float) -> None:
     truth, pick = true_weights(), random.Random(seed)
-    with path.open("r+b") as file, mmap.mmap(file.fileno(), 0) as memory, memoryview(memory).cast("f") as weights:
+    with path.open("r+b") as file, mmap.mmap(file.fileno(), 0) as memory, memoryview(memory).cast("f") as floats:
+        weights: Any = floats  # the checker of types takes all views for views of integers
         time.sleep(max(0, start - time.monotonic()))
         for _ in range(STEPS):
             sample = [(int(pick.random() * WEIGHTS), 1 if pick.random() < 0.5 else -1) for _ in range(FEATURES)]
