@@ -77,7 +77,7 @@ class PersisterTest extends PersistFixture {
     persist();
     storeWithoutTrace("mapped");
     persistWith(AFTER_SNAPSHOT, any -> storeWithoutTrace("mapped"));
-    assertThat(sent.bytes()).isEqualTo(2 * LARGE);
+    assertThat(sent.bytes()).as("without the failed copy").isEqualTo(LARGE);
     assertRestorable();
     assertNoGarbage();
   }
