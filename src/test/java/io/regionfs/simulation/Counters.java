@@ -20,6 +20,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.function.Supplier;
+import java.util.stream.LongStream;
 
 /**
  * A file with one word for each node, which that node counts up and all nodes wait for. Each change
@@ -150,7 +151,7 @@ final class Counters {
     while (!node.process().await(wait.outcome(), isDue ? WAKE_UP : Duration.ofMillis(200))) {
       mayFail |= faults.outages.areCopiesAway(file);
       if (isDue) {
-        if (until.isMetBy(counter.least)) {
+        if (LongStream.rangeClosed(counter.least, counter.most).allMatch(until::isMetBy)) {
           fail(node, counter, "nothing ends a wait for " + until);
         }
         wait.outcome().cancel(false);
