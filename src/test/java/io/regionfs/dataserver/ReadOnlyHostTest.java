@@ -28,6 +28,7 @@ import io.regionfs.proto.InodeList;
 import io.regionfs.proto.JournalCall;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.ReadFiles;
+import io.regionfs.proto.ReadWords;
 import io.regionfs.proto.Seek;
 import io.regionfs.proto.SetTimes;
 import io.regionfs.proto.Store;
@@ -171,6 +172,7 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setSeek(Seek.getDefaultInstance()),
             HomeCallSender.to(1).setDigests(AskDigests.newBuilder().setPageBytes(4096)),
             HomeCallSender.to(1).setReturnLoan(1),
+            HomeCallSender.to(1).setReadWords(ReadWords.newBuilder().setLength(8)),
             HomeCallSender.to(1).setUseWord(UseWord.getDefaultInstance()),
             HomeCallSender.to(1).setBorrow(Borrow.newBuilder().addInodes(1).setOpening(true)),
             HomeCallSender.to(1).setLoad(AskLoad.getDefaultInstance()),

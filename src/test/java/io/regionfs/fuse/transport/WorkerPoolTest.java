@@ -54,15 +54,11 @@ public class WorkerPoolTest {
       };
   private final ScheduledExecutorService clock = Executors.newScheduledThreadPool(1);
   private final FakeChannel channel = new FakeChannel();
+  private final RequestService service =
+      new RequestService(
+          channel, fileSystem, clock, false, MountRecords.inMemory(SystemEnvironment.ofProcess()));
 
   private DeviceRequestLoop pool(int maxThreads) {
-    RequestService service =
-        new RequestService(
-            channel,
-            fileSystem,
-            clock,
-            false,
-            MountRecords.inMemory(SystemEnvironment.ofProcess()));
     DeviceRequestLoop pool =
         new DeviceRequestLoop(channel, service, fileSystem::newBuffer, clock, maxThreads);
     pool.start();
@@ -181,6 +177,7 @@ public class WorkerPoolTest {
     DeviceRequestLoop pool = pool(1);
     ask(2, 1);
     assertThat(replies(1)).containsEntry(2L, 0);
+    Polling.await("its thread has ended it", () -> !service.interrupts().interrupt(2));
     interrupt(2);
     assertThat(replies(1)).containsEntry(3L, -11);
     for (int i = 0; i < 100; i++) {
