@@ -64,8 +64,10 @@ final class SyncRace implements AutoCloseable {
   private Path start(int host, Object[] program, Object... arguments) throws IOException {
     Path out = scratch.resolve("out-" + processes.size());
     Object[] command = Shell.words(arguments, program);
+    // A guest has one processor, on which a node would otherwise not restart in time.
+    String exec = System.getenv("RDMA_VM") != null ? "exec nice -n 19" : "exec";
     processes.add(
-        cluster.start(host, Shell.words(command, "sh", "-c", "exec \"$@\" >\"$0\"", out)));
+        cluster.start(host, Shell.words(command, "sh", "-c", exec + " \"$@\" >\"$0\"", out)));
     return out;
   }
 
