@@ -115,6 +115,11 @@ public final class Backup {
     goal = size;
   }
 
+  /** Whether this range is still to be copied, before the backup may replace the primary. */
+  boolean getsByResync(long from, long to) {
+    return !inSync && (copiedBytes == 0 || (copiedBytes <= from && to <= goal));
+  }
+
   /** Why the backup was given up; null if no change of it has failed. */
   @Nullable FsException failure() {
     return failure;

@@ -31,6 +31,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  * from       to         when
  * waiting    syncing    the earlier move of the file to this host has ended
+ * syncing    syncing    a move of the part to another host has the {@link MoveTurn}
  * syncing    promoting  all backups are filled, and the primary moves
  * syncing    replacing  all backups are filled, and a backup moves
  * either     done       the primary has changed the layout, or this host has replaced it
@@ -196,6 +197,10 @@ final class Migration {
       progress = now.toBuilder().setFinished(false).build();
       if (now.getFinished()) {
         return now.getSize();
+      }
+      if (now.getWaits()) {
+        environment.sleep(PAUSE, FsException.interruptedWhile("another move is awaited"));
+        continue;
       }
       if (now.getCopied() < copied) {
         throw new FsException(Errno.ESTALE, "copying had to begin again and again");

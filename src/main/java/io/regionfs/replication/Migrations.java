@@ -85,7 +85,7 @@ public final class Migrations implements AutoCloseable {
       case HAND_OVER_STEP_PROMOTE ->
           reply.setStat(Messages.settle(inode, promote(inode, to, ask.getLayoutVersion())));
       case HAND_OVER_STEP_DROP -> moving(inode).resync().replace(new NodeId(ask.getFrom()), to);
-      case HAND_OVER_STEP_ABORT -> replicator.abortMove(inode);
+      case HAND_OVER_STEP_ABORT -> replicator.abortMove(inode, to);
       case HAND_OVER_STEP_UNSPECIFIED, UNRECOGNIZED ->
           throw new FsException(Errno.EINVAL, "no step of a move");
     }

@@ -738,7 +738,7 @@ public final class PrimaryReplica implements ChangeOrder {
         () -> {
           long old = region.words().change(call, untilBackups);
           try {
-            atBackups(backup -> resync.send(backup, call.offset(), call.end()));
+            resync.passOn(call.offset(), call.end());
           } catch (FsException e) { // after any other errno, the caller would repeat the change
             throw new FsException(
                 Errno.ECONNRESET, "a word has changed during a move that may lose it", e);

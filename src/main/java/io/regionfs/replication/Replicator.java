@@ -422,10 +422,10 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   }
 
   /** Drops the backup that a move has added, if it is one too many. */
-  void abortMove(InodeId inode) {
+  void abortMove(InodeId inode, NodeId to) {
     PrimaryReplica primary = primaryOf(inode);
     if (primary != null) {
-      primary.resync().endMove();
+      primary.resync().endMove(to);
       if (primary.isOnlyMoving()) {
         complete(inode, false);
       } else {

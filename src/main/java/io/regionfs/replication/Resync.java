@@ -30,10 +30,7 @@ final class Resync {
   private static final Logger LOG = LoggerFactory.getLogger(Resync.class);
   private static final int PIECE_BYTES = BackupHosts.BUFFER_BYTES;
 
-  /** A host that takes over the region asks for its next step more often than this. */
-  private static final long MOVING_NANOS = TimeUnit.SECONDS.toNanos(10);
-
-  /** How long one of these steps takes. */
+  /** How long one step of a move takes. */
   private static final long STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private final InodeId inode;
@@ -41,9 +38,7 @@ final class Resync {
   private final PrimaryReplica primary;
   private final BackupHosts hosts;
   private final Environment environment;
-
-  /** Until then, a move needs one backup more than the region should have. */
-  private volatile long movingUntil;
+  private final MoveTurn turn;
 
   Resync(InodeId inode, LentRegion region, PrimaryReplica primary, BackupHosts hosts) {
     this.inode = inode;
@@ -51,7 +46,7 @@ final class Resync {
     this.primary = primary;
     this.hosts = hosts;
     this.environment = hosts.environment();
-    this.movingUntil = environment.nanos();
+    this.turn = new MoveTurn(environment);
   }
 
   /**
@@ -82,12 +77,12 @@ final class Resync {
   }
 
   boolean isMoving() {
-    return environment.nanos() - movingUntil < 0;
+    return turn.isMoving();
   }
 
-  /** No move needs a backup any more. */
-  void endMove() {
-    movingUntil = environment.nanos();
+  /** The move to this host needs no backup any more. */
+  void endMove(NodeId to) {
+    turn.end(to);
   }
 
   /** Returns a backup that has to be filled, or null if there is none. */
@@ -201,8 +196,10 @@ final class Resync {
    * finished when all backups are equal.
    */
   TakeOverProgress fillFor(NodeId host) {
+    if (!turn.tryBeginStep(host)) {
+      return TakeOverProgress.newBuilder().setSize(region.slot().size()).setWaits(true).build();
+    }
     long start = environment.nanos();
-    movingUntil = start + MOVING_NANOS;
     try {
       Backup its =
           primary.inOrder(
@@ -231,9 +228,11 @@ final class Resync {
           .build();
     } catch (FsException e) {
       if (e.errno() != Errno.EAGAIN) {
-        endMove();
+        endMove(host);
       }
       throw e;
+    } finally {
+      turn.endStep();
     }
   }
 
@@ -258,7 +257,7 @@ final class Resync {
             primary.giveUp(List.of(old));
             primary.reportBackups();
           }
-          endMove();
+          endMove(to);
         });
   }
 
@@ -315,6 +314,13 @@ final class Resync {
     if (primary.backups().contains(backup)) {
       primary.completed(backup);
     }
+  }
+
+  /** Gives the backups a range that has changed here. The caller holds the order of changes. */
+  void passOn(long from, long to) {
+    primary.at(
+        primary.backups().stream().filter(backup -> !backup.getsByResync(from, to)).toList(),
+        backup -> send(backup, from, to));
   }
 
   /** Gives a backup a range of what is here. The caller holds the order of changes. */

@@ -289,6 +289,28 @@ class WordsTest extends WorstMoments {
     assertThat(opens.get(2).words().use(ADD).old()).isEqualTo(1);
   }
 
+  @Test
+  void movesOfOneFileTakeTurns() {
+    List<OpenFile> opens = openEverywhere();
+    List<NodeHost> targets = List.copyOf(cluster.nodes.subList(1, 3));
+    AtomicInteger most = new AtomicInteger();
+    cluster.consensus.afterEachCommit(
+        () -> most.accumulateAndGet(cluster.consensus.layoutOf(file).hosts().size(), Math::max));
+    for (long at = 0; at < SIZE; at += SIZE / 16) {
+      var unused = opens.get(0).words().use(WordCall.change(at, WordChange.add(1)));
+    }
+
+    cluster.inParallel(
+        targets.stream()
+            .<Runnable>map(
+                to -> () -> to.node().core().home().regions().move(file, home().id(), to.id()))
+            .toList());
+
+    assertThat(most).hasValue(2);
+    assertThat(cluster.consensus.layoutOf(file).home()).isNotEqualTo(home().id());
+    assertThat(opens.get(0).words().use(ADD).old()).isEqualTo(1);
+  }
+
   private void moveAway() throws InterruptedException {
     NodeHost target = cluster.nodes.get(2);
     var unused = cluster.operator().move(file, home().id(), target.name);
