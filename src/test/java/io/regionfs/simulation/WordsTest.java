@@ -311,6 +311,37 @@ class WordsTest extends WorstMoments {
     assertThat(opens.get(0).words().use(ADD).old()).isEqualTo(1);
   }
 
+  /** Each change is the last one of its word, so that no later one makes up for its loss. */
+  @Test
+  void wordsChangeBeforeAndBehindTheCopyingOfAMove() throws InterruptedException {
+    OpenFile open = openEverywhere().get(0);
+    List<Long> changed = new ArrayList<>();
+    Runnable changeEachStretch =
+        () -> {
+          for (long stretch = 0; stretch < SIZE; stretch += SIZE / 8) {
+            long at = stretch + changed.size() * (long) Long.BYTES;
+            assertThat(open.words().use(WordCall.change(at, WordChange.add(1))).old()).isZero();
+            changed.add(at);
+          }
+        };
+    changeEachStretch.run();
+    var unused = cluster.network.slowDown(cluster.nodes.get(2).name);
+    var changes =
+        cluster.inBackground(
+            () -> {
+              while (cluster.consensus.layoutOf(file).home().equals(home().id())) {
+                changeEachStretch.run();
+                cluster.pass(Duration.ofMillis(10));
+              }
+              return changed;
+            });
+
+    moveAway();
+
+    assertThat(cluster.join(changes))
+        .allSatisfy(at -> assertThat(open.words().use(WordCall.load(at)).current()).isEqualTo(1));
+  }
+
   private void moveAway() throws InterruptedException {
     NodeHost target = cluster.nodes.get(2);
     var unused = cluster.operator().move(file, home().id(), target.name);
