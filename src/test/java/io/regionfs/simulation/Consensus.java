@@ -118,6 +118,10 @@ public final class Consensus {
     return read(state -> state.nodes().isLiving(node.value()));
   }
 
+  boolean hasOpenJournal(NodeId node) {
+    return read(state -> state.inodes().delegations().hasOpenJournal(node.value()));
+  }
+
   /** Since when the present leader has had a majority without a break. */
   long ledSince() {
     return ledSince;

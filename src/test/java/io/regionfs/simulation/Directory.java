@@ -328,8 +328,9 @@ final class Directory {
   }
 
   /**
-   * A holder that loses the directory with its lease makes its unfinished changes anew. Those of a
-   * killed process are dropped if its journal is closed, which the service decides at its return.
+   * The service takes the directory from a holder that has lost its lease: at once, or at its
+   * return by closing its journal. The holder makes its unfinished changes anew, unless it was
+   * killed.
    */
   void noteHolder(SimulatedCluster cluster) {
     NodeId former = holder;
@@ -342,7 +343,9 @@ final class Directory {
       ofAbsentHolder = List.copyOf(cluster.host(former).processes());
     }
     if (!former.equals(holder)) {
-      ofAbsentHolder.stream().filter(one -> away || one.isDead()).forEach(this::onLostChanges);
+      if (away || !cluster.consensus.hasOpenJournal(former)) {
+        ofAbsentHolder.forEach(this::onLostChanges);
+      }
       ofAbsentHolder = List.of();
     }
   }

@@ -414,7 +414,7 @@ public final class Delegations {
     record.getDirectoriesList().forEach(directory -> add(directory, holder.node));
   }
 
-  boolean hasOpenJournal(int node) {
+  public boolean hasOpenJournal(int node) {
     Holder holder = holders.get(node);
     return holder != null && holder.journal != 0;
   }
