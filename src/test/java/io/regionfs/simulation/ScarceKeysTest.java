@@ -1,6 +1,7 @@
 package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
@@ -12,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -19,6 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Other hosts use more files, stripes or bytes than their home may register. */
 @SuppressWarnings("MustBeClosedChecker") // files end with their simulated process
@@ -142,6 +145,41 @@ class ScarceKeysTest extends WorstMoments {
     cluster.network.delayRepeatedRefusals();
     assertThat(cluster.join(cluster.runInBackground(() -> read(8, FILES)))).isTrue();
     assertThat(connections).hasSize(1);
+  }
+
+  /** A whole file exceeds what the home may pin, so only the oldest loan can have it. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aTransferThatBreaksOffReturnsItsLoan(boolean interrupted) {
+    begin(new Keys(1000, BYTES / 2, Long.MAX_VALUE));
+    InodeId file = fileOf(0);
+    OpenFile broken = open(peer.node(), file);
+    OpenFile next = open(peer.node(), fileOf(1));
+    Runnable answer = cluster.network.holdReplies(call -> call.request().getHome().hasExpose());
+    CompletableFuture<Thread> reader = new CompletableFuture<>();
+    var read =
+        cluster.runInBackground(
+            () -> {
+              reader.complete(Thread.currentThread());
+              var unused = catchThrowable(() -> program.read(broken, 0, BYTES));
+            });
+    cluster.pass(Duration.ofMillis(100));
+    if (!interrupted) {
+      truncate(home.node(), file, 0); // closes the lent keys, whose use ends the connection
+    }
+    long before = cluster.network.transfers();
+    answer.run();
+    cluster.await(() -> cluster.network.transfers() > before, () -> "the read does not go on");
+    if (interrupted) {
+      cluster.join(reader).interrupt();
+    }
+    cluster.join(read);
+    cluster.network.delayRepeatedRefusals();
+    long start = cluster.scheduler.now();
+
+    assertThat(new Program(peer.node()).read(next, 0, BYTES)).containsOnly(1);
+
+    assertThat(Duration.ofNanos(cluster.scheduler.now() - start)).isLessThan(Duration.ofSeconds(2));
   }
 
   /** Without the needed part, the caller looks old to the home, and the answer to the caller. */

@@ -120,15 +120,26 @@ public final class HomeClient {
     return homes.tryOnce(home, link -> once(link, call, homes.options().attempt()));
   }
 
-  /** The same over this connection, for a call that may be lost. An interrupt stays pending. */
-  public void tell(HomeConnection link, HomeCall call) {
+  /**
+   * Ends something that was begun over this connection. If the connection does not serve, another
+   * thread makes a new one for the call. An interrupt stays pending.
+   */
+  public void tell(NodeId home, HomeConnection link, HomeCall call) {
+    if (!link.connection().isOpen() || !tryTell(link, call)) {
+      homes.environment().execute(() -> tell(home, call));
+    }
+  }
+
+  private boolean tryTell(HomeConnection link, HomeCall call) {
     try {
       var unused = once(link, call, homes.options().attempt());
+      return true;
     } catch (RpcException | FsException e) {
       LOG.debug("{} is not answered: {}", call.getCallCase(), e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+    return false;
   }
 
   /**

@@ -105,6 +105,7 @@ final class RemoteRegion implements Region {
     this.appender = new RemoteAppender(homes, target.inode(), this, stripes);
     this.transfers =
         new Transfer.Source(
+            home,
             target,
             caller,
             homes.options(),

@@ -18,6 +18,7 @@ import io.regionfs.meta.Messages;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NodeId;
 import io.regionfs.model.NotPrimaryException;
 import io.regionfs.model.RegionStat;
 import io.regionfs.posix.Memory;
@@ -71,6 +72,7 @@ final class Transfer implements AutoCloseable {
 
   /** Begins the transfers of one region. Safe for use by many threads. */
   record Source(
+      NodeId home,
       CallTarget target,
       HomeClient caller,
       RemoteOptions options,
@@ -278,8 +280,9 @@ final class Transfer implements AutoCloseable {
   public void close() {
     endTurn();
     source.workspaces().giveBack(work);
-    if (loan != 0 && region.link().connection().isOpen()) {
-      source.caller().tell(region.link(), HomeCall.newBuilder().setReturnLoan(loan).build());
+    if (loan != 0) {
+      HomeCall call = HomeCall.newBuilder().setReturnLoan(loan).build();
+      source.caller().tell(source.home(), region.link(), call);
     }
   }
 
