@@ -10,6 +10,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Request;
+import io.regionfs.verbs.Connection;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -160,6 +161,28 @@ class KilledCallerTest extends WorstMoments {
 
       assertThat(next.read(nextData, 0, 16)).containsExactly(1);
     }
+  }
+
+  @Test
+  void theWaitForAFenceCountsFromTheEndOfTheConnection() {
+    OpenFile open = open(caller, file);
+    lock(open, LockRequest.Kind.EXCLUSIVE);
+    assertThat(new Program(caller).read(open, 0, 8)).containsExactly(1);
+    var unused = cluster.network.cut(cluster.nodes.get(1).name, home.name);
+    CompletableFuture<Thread> thread = new CompletableFuture<>();
+    var failure =
+        cluster.inBackground(
+            () -> {
+              thread.complete(Thread.currentThread());
+              return catchThrowableOfType(
+                  FsException.class, () -> new Program(caller).write(open, 0, 8, 2, false));
+            });
+    cluster.pass(Connection.FENCED_AFTER.multipliedBy(2));
+
+    cluster.join(thread).interrupt();
+    cluster.pass(Duration.ofMillis(100));
+
+    assertThat(failure).isCompletedWithValueMatching(e -> e.errno() == Errno.EINTR);
   }
 
   private static void lock(OpenFile file, LockRequest.Kind kind) {

@@ -141,7 +141,7 @@ public final class Homes implements AutoCloseable {
    */
   public <T> T untilDone(NodeId home, @Nullable Duration giveUpAfter, Attempt<T> attempt) {
     Waiting waiting = null;
-    HomeConnection unanswered = null;
+    Unanswered unanswered = null;
     try {
       while (true) {
         if (closed) {
@@ -158,7 +158,7 @@ public final class Homes implements AutoCloseable {
           failure = e;
           if (link != null && !wasNeverSent(e)) {
             link.abandon();
-            unanswered = link;
+            unanswered = closedNow(link);
           }
         } catch (FsException e) {
           if (e.errno() != Errno.EAGAIN) {
@@ -167,7 +167,7 @@ public final class Homes implements AutoCloseable {
           failure = e;
         } catch (InterruptedException e) {
           if (link != null && !link.connection().isOpen()) { // a transfer or a change was under way
-            unanswered = link;
+            unanswered = closedNow(link);
           }
           throw new FsException(Errno.EINTR, "interrupted while node " + home + " is awaited", e);
         }
@@ -184,6 +184,17 @@ public final class Homes implements AutoCloseable {
     }
   }
 
+  /**
+   * The closed connection of an attempt that may still reach the home.
+   *
+   * @param fencedAt when the home has dropped it at the latest, by {@link Environment#nanos}
+   */
+  private record Unanswered(HomeConnection link, long fencedAt) {}
+
+  private Unanswered closedNow(HomeConnection link) {
+    return new Unanswered(link, environment.nanos() + Connection.FENCED_AFTER.toNanos());
+  }
+
   /** Such a call leaves nothing to fence, and says nothing about the connection. */
   private static boolean wasNeverSent(Exception failure) {
     return failure instanceof RpcException call && call.outcome() == RpcException.Outcome.NOT_SENT;
@@ -193,15 +204,14 @@ public final class Homes implements AutoCloseable {
    * Keeps what an operation has sent from arriving after later ones. The right under which it ran
    * may pass to another host as soon as it returns, so such an operation waits for the fence.
    */
-  private void giveUp(NodeId home, HomeConnection link, FsException why) {
-    link.client().hangUp();
+  private void giveUp(NodeId home, Unanswered attempt, FsException why) {
+    attempt.link.client().hangUp();
     if (why.errno() != Errno.EINTR) {
       return;
     }
-    long end = environment.nanos() + Connection.FENCED_AFTER.toNanos();
-    unfencedUntil.put(home, end);
+    unfencedUntil.merge(home, attempt.fencedAt, (one, other) -> one - other > 0 ? one : other);
     if (AttemptGuard.isSet()) {
-      awaitFence(home, end);
+      awaitFence(home, attempt.fencedAt);
     }
   }
 
