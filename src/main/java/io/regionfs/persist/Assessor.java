@@ -114,7 +114,7 @@ final class Assessor {
         NativeText.shown(rules.doubt()),
         Activity.earlier(unrestSince, now),
         now,
-        rules.fallback(after),
+        rules.fallback(after, next),
         rules.leftOut().map(Set::of).orElse(Set.of()),
         after);
   }

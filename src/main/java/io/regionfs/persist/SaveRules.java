@@ -153,9 +153,18 @@ final class SaveRules {
         || changes.fresh.stream().anyMatch(file -> !isMissing(file) && !isLeftOut(file));
   }
 
-  /** The generation that a start takes in place of this state; 0 if it takes all of this one. */
-  long fallback(Saves after) {
-    return doubt().isEmpty() || wouldSkipAtTwoStartsInARow(after.skips()) ? 0 : after.last();
+  /**
+   * The generation that a start takes in place of this state; 0 if it takes all of this one. Rule 3
+   * also holds where rule 2 offers no generation.
+   *
+   * @param next the number of this state
+   */
+  long fallback(Saves after, long next) {
+    if (doubt().isEmpty()) {
+      return 0;
+    }
+    long atRest = wouldSkipAtTwoStartsInARow(after.skips()) ? 0 : after.last();
+    return atRest == 0 && leftOut.isPresent() ? next : atRest;
   }
 
   /**

@@ -70,12 +70,14 @@ class SaveRulesTest {
           m | s/r0/a s/r1/a s/r0/m. FAILED                        | s/r0/a s/r0/m s/r1/a
           m | 1/a 1/m. pass 2/a b pass FAILED                     | 1/a 1/m b
           m | 1/a 1/m. pass b+ 800 2/a 200 KILLED                 | 1/a 1/m b
+          m | 1/a 1/m. 2/a+ b+ KILLED                             | 1/a 1/m b
           # Not at two starts in a row, unless a marker shows progress
           ''| 1/a 9 pass 2/a KILLED restart 9 pass 3/a KILLED     | 1/a 3/a
           ''| pass a KILLED restart b 9 pass c KILLED restart d KILLED | b c d
           ''| pass a KILLED restart b 9 KILLED restart c KILLED   | b
           m | 1/a 1/m. 2/a WARNED restart 2/a WARNED restart 3/a WARNED | 1/a 1/m 2/a 3/a
           m | 1/a 1/m. 2/a KILLED restart 2/a 2/m. 3/a KILLED     | 1/a 1/m 2/a 2/m
+          m | 1/a 1/m. 2/a+ KILLED restart 3/a 3/m. 4/a+ b+ KILLED | 1/a 1/m 3/a 3/m b
           # Directories of a dead host
           ''| 1/a logs/r1/x. 9 pass 2/a ?logs/r1 9 pass           | 1/a 2/a logs/r1/x
           ''| 1/a 9 pass 2/a ?1 9 pass                            | 1/a 2/a
