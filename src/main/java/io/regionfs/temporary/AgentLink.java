@@ -44,6 +44,9 @@ final class AgentLink {
     void to(OutputStream out) throws IOException;
   }
 
+  /** The cause of each failure that the agent has reported itself. */
+  static final class Answered extends Exception {}
+
   private final Process process;
   private final AgentScript script;
   private final IntFunction<String> cure;
@@ -206,7 +209,7 @@ final class AgentLink {
       if (message.error() == null) {
         call.complete(message.reply());
       } else {
-        call.completeExceptionally(new CommandException(message.error()));
+        call.completeExceptionally(new CommandException(message.error(), new Answered()));
       }
     } else if (message.wantsFile() != null) {
       Path file = script.file(message.wantsFile());

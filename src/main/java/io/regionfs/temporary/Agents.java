@@ -10,10 +10,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -40,8 +42,17 @@ public final class Agents implements AutoCloseable {
   private final Reporter reporter;
   private final Map<String, AgentLink> links = new LinkedHashMap<>();
 
-  /** The replies of a step and the reasons of those hosts that have failed, in the hosts' order. */
-  public record Results<R>(Map<String, R> replies, Map<String, String> failures) {}
+  /**
+   * The replies of a step and the reasons of those hosts that have failed, in the hosts' order.
+   *
+   * @param silent those that have failed without an answer
+   */
+  public record Results<R>(
+      Map<String, R> replies, Map<String, String> failures, Set<String> silent) {
+    public Results(Map<String, R> replies, Map<String, String> failures) {
+      this(replies, failures, Set.of());
+    }
+  }
 
   public Agents(Launcher launcher, String stateDirectory, String mountPoint, Reporter reporter)
       throws IOException {
@@ -256,7 +267,8 @@ public final class Agents implements AutoCloseable {
 
   private static <R> Results<R> results(Map<String, CompletableFuture<R>> sent)
       throws InterruptedException {
-    Results<R> results = new Results<>(new LinkedHashMap<>(), new LinkedHashMap<>());
+    Results<R> results =
+        new Results<>(new LinkedHashMap<>(), new LinkedHashMap<>(), new HashSet<>());
     for (Map.Entry<String, CompletableFuture<R>> entry : sent.entrySet()) {
       try {
         if (entry.getValue().isDone()) {
@@ -265,6 +277,9 @@ public final class Agents implements AutoCloseable {
       } catch (ExecutionException e) {
         Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
         results.failures.put(entry.getKey(), String.valueOf(cause.getMessage()));
+        if (!(cause.getCause() instanceof AgentLink.Answered)) {
+          results.silent.add(entry.getKey());
+        }
       }
     }
     return results;

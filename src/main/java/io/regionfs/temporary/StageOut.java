@@ -1,5 +1,6 @@
 package io.regionfs.temporary;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.admin.CommandException;
 import io.regionfs.daemon.options.MountWords;
 import io.regionfs.model.Counts;
@@ -20,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -37,6 +37,7 @@ public final class StageOut {
 
   private final Staging staging;
   private final Agents agents;
+  private final RemainingHosts hosts;
   private final String from;
   private final StagedInput input;
   private final boolean toSource;
@@ -50,6 +51,7 @@ public final class StageOut {
     String subdirectory = Objects.requireNonNullElse(plan.stageOutFrom(), "");
     this.staging = staging;
     this.agents = staging.agents();
+    this.hosts = new RemainingHosts(agents, staging.hosts());
     this.from = Path.of(plan.mountPoint(), subdirectory).toString();
     this.input = staging.storedInput(plan).below(subdirectory);
     this.toSource = isSource(staging.outside(), input);
@@ -113,7 +115,7 @@ public final class StageOut {
     // Programs that still write are left undisturbed, and what they have written so far is saved.
     checkWriters(mounted);
     if (failures.isEmpty()) {
-      each("freezing the mounts", mounted, AgentCall.FREEZE, host -> Agents.NOTHING);
+      noted(agents.each("freezing the mounts", mounted, AgentCall.FREEZE, host -> Agents.NOTHING));
       checkWriters(mounted);
     }
     try {
@@ -128,15 +130,30 @@ public final class StageOut {
     } catch (CommandException e) {
       failures.add("" + e.getMessage());
     }
+    addLostHosts();
     if (!failures.isEmpty()) {
       failures.subList(0, failures.size() - 1).forEach(agents.reporter()::say);
       throw new CommandException(failures.get(failures.size() - 1));
     }
   }
 
+  /**
+   * Their unfinished copies stay in the target, so the stage-out fails even if it lacks nothing.
+   */
+  private void addLostHosts() {
+    if (!hosts.lost().isEmpty()) {
+      String rest = failures.isEmpty() ? "the other hosts have copied all files, but " : "";
+      failures.addAll(Reporter.lines(hosts.lost()));
+      failures.add(
+          "%s%s may have left unfinished copies below %s: remove the directories .regionfs-up-* there"
+              .formatted(
+                  rest, Reporter.some(List.copyOf(hosts.lost().keySet())), staging.outside()));
+    }
+  }
+
   /** What cannot be listed does not keep the rest from being saved. */
   private AgentCall.Tree list() throws InterruptedException {
-    AgentCall.Tree tree = staging.list(source);
+    AgentCall.Tree tree = one("listing files", AgentCall.LIST, source);
     addFailures(tree.failures());
     return tree;
   }
@@ -150,7 +167,7 @@ public final class StageOut {
 
   private void checkWriters(List<String> mounted) throws InterruptedException {
     Map<String, String> writers = new LinkedHashMap<>();
-    each("looking for programs", mounted, AgentCall.WRITERS, host -> Agents.NOTHING)
+    noted(agents.each("looking for programs", mounted, AgentCall.WRITERS, host -> Agents.NOTHING))
         .forEach((host, text) -> writers.put(host, text.text()));
     failures.addAll(Reporter.lines(writers));
   }
@@ -181,15 +198,13 @@ public final class StageOut {
         select(TreeCopy.items(tree.directories()), tree, true).stream()
             .map(item -> item.names().get(0))
             .collect(Collectors.toCollection(HashSet::new));
-    String first = staging.hosts().get(0);
     List<String> needed = needed(tree, files, changed);
     List<String> withTop = Stream.concat(Stream.of("."), needed.stream()).toList();
     AgentCall.Copy existing = request(TreeCopy.together(withTop), true, tree, List.of());
-    sayRemarks(each("making directories", List.of(first), AgentCall.NARROW, host -> existing));
+    sayRemarks(noted(hosts.any("making directories", AgentCall.NARROW, existing)));
     AgentCall.Prepared prepared =
-        agents.one(
+        one(
             "making directories",
-            first,
             AgentCall.PREPARE,
             new AgentCall.Prepare("" + staging.outside(), needed));
     say(prepared.remarks());
@@ -197,21 +212,29 @@ public final class StageOut {
     changed.addAll(prepared.made());
 
     String amount = Staging.amount(files, changed.size());
-    var shares = shares(files, share -> request(share, false, tree, prepared.journals()));
-    sayRemarks(each("copying " + amount, staging.hosts(), AgentCall.COPY, shares));
+    addUnanswered(
+        hosts.share(
+            "copying " + amount,
+            files,
+            AgentCall.COPY,
+            share -> request(share, false, tree, prepared.journals()),
+            results -> sayRemarks(noted(results))));
     AgentCall.Restore modes = new AgentCall.Restore("" + staging.outside(), prepared.unlocked());
-    each("copying directories", List.of(first), AgentCall.RESTORE, host -> modes);
+    noted(hosts.any("copying directories", AgentCall.RESTORE, modes));
     // Last, for their times and for those that are read-only.
     List<String> names = tree.directories().stream().filter(changed::contains).toList();
     var last =
         new AgentCall.Directories(
             request(TreeCopy.together(names), true, tree, List.of()), prepared.made());
-    sayRemarks(
-        each("copying directories", List.of(first), AgentCall.FINISH_DIRECTORIES, host -> last));
+    sayRemarks(noted(hosts.any("copying directories", AgentCall.FINISH_DIRECTORIES, last)));
     if (failures.isEmpty()) {
       staging.sayCopied(amount, from, "" + staging.outside());
       sayUnchanged(unchanged(tree, files));
     }
+  }
+
+  private void addUnanswered(List<AgentCall.Item> items) {
+    addFailures(namesOf(items).map(name -> "not copied: " + shown(from, name)).toList());
   }
 
   private static long unchanged(AgentCall.Tree tree, List<AgentCall.Item> copied) {
@@ -231,9 +254,8 @@ public final class StageOut {
       return;
     }
     AgentCall.Removed removed =
-        agents.one(
+        one(
             "looking for removed files",
-            staging.hosts().get(0),
             AgentCall.REMOVED_FILES,
             new AgentCall.Removal(from, "" + staging.outside(), missing, deletes));
     sayFiles("removed %s, as the job has: %s", removed.deleted());
@@ -265,16 +287,17 @@ public final class StageOut {
     }
     List<AgentCall.Item> selected = new ArrayList<>();
     List<String> newer = new ArrayList<>();
-    Function<String, AgentCall.Copy> shares =
-        shares(items, share -> request(share, directories, tree, List.of()));
-    Map<String, AgentCall.Selected> replies =
-        each("looking for changes", staging.hosts(), AgentCall.SELECT, shares);
-    for (String host : staging.hosts()) {
-      AgentCall.Selected reply = replies.get(host);
-      if (reply != null) {
-        selected.addAll(reply.items());
-        newer.addAll(reply.newer());
-      }
+    List<AgentCall.Selected> replies = new ArrayList<>();
+    addUnanswered(
+        hosts.share(
+            "looking for changes",
+            items,
+            AgentCall.SELECT,
+            share -> request(share, directories, tree, List.of()),
+            results -> replies.addAll(noted(results).values())));
+    for (AgentCall.Selected reply : replies) {
+      selected.addAll(reply.items());
+      newer.addAll(reply.newer());
     }
     say(
         newer.stream()
@@ -299,12 +322,6 @@ public final class StageOut {
     return tree.directories().stream().filter(needed::contains).toList();
   }
 
-  private Function<String, AgentCall.Copy> shares(
-      List<AgentCall.Item> items, Function<List<AgentCall.Item>, AgentCall.Copy> request) {
-    List<List<AgentCall.Item>> shares = TreeCopy.shares(items, staging.hosts().size());
-    return host -> request.apply(shares.get(staging.hosts().indexOf(host)));
-  }
-
   /**
    * @param journals those that the target has
    */
@@ -320,11 +337,16 @@ public final class StageOut {
     return new AgentCall.Copy(from, "" + staging.outside(), items, true, directories, known);
   }
 
-  /** The replies of the hosts that have not failed. */
-  private <Q, R> Map<String, R> each(
-      String step, List<String> hosts, AgentCall<Q, R> call, Function<String, Q> request)
-      throws InterruptedException {
-    Agents.Results<R> results = agents.each(step, hosts, call, request);
+  /** For a step without which the stage-out cannot go on. */
+  private <Q, R> R one(String step, AgentCall<Q, R> call, Q request) throws InterruptedException {
+    Agents.Results<R> results = hosts.any(step, call, request);
+    agents.check(results.failures());
+    return results.replies().values().iterator().next();
+  }
+
+  /** Notes the failures, and returns the replies of the other hosts. */
+  @CanIgnoreReturnValue
+  private <R> Map<String, R> noted(Agents.Results<R> results) {
     failures.addAll(Reporter.lines(results.failures()));
     return results.replies();
   }

@@ -101,7 +101,8 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
   void copyIn(ClusterPlan plan, boolean records) throws InterruptedException {
     String from = outside.toString();
     String to = plan.mountPoint();
-    AgentCall.Tree tree = list(AgentCall.Source.outside(from));
+    AgentCall.Tree tree =
+        agents.one("listing files", hosts.get(0), AgentCall.LIST, AgentCall.Source.outside(from));
     if (!tree.failures().isEmpty()) {
       throw new CommandException(tree.failures().get(0));
     }
@@ -207,10 +208,6 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
   /** The record of the input lives as long as the metadata does. */
   static List<String> hostsWithInput(ClusterPlan plan) {
     return plan.replicas().stream().map(ClusterPlan.Replica::host).toList();
-  }
-
-  AgentCall.Tree list(AgentCall.Source source) throws InterruptedException {
-    return agents.one("listing files", hosts.get(0), AgentCall.LIST, source);
   }
 
   static String amount(List<AgentCall.Item> files, long directories) {

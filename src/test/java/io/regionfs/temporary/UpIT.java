@@ -101,7 +101,7 @@ class UpIT {
   }
 
   @Test
-  void aStageOutGivesUpAHostThatIsCutOffDuringTheCopy() throws Exception {
+  void theOthersCopyTheShareOfAHostThatIsCutOffDuringTheStageOut() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       hosts.on("login", "regionfs up /mnt/r --hosts 'gpu[01-02]' --memory 32M").succeeded();
       hosts.on("gpu01", "mkdir /mnt/r/many; cd /mnt/r/many; seq 2000 | xargs touch").succeeded();
@@ -115,8 +115,11 @@ class UpIT {
               ip link set gpu02 down
               wait $!""");
 
-      assertThat(down.err()).contains("gpu02: it has not answered for 60 s", "stays up");
+      assertThat(down.err())
+          .contains("gpu02: it has not answered for 60 s", "have copied all files", "stays up");
       assertThat(down.exit()).isOne();
+      assertThat(hosts.on("login", "ls out/many | wc -l").out())
+          .isEqualToIgnoringWhitespace("2000");
     }
   }
 
