@@ -124,7 +124,8 @@ public final class Messages {
             type(message.getType()),
             message.getDevice(),
             message.getFirstVersion() != 0 ? message.getFirstVersion() : message.getInode(),
-            instant(message.getBtime())),
+            instant(message.getBtime()),
+            shownCtime(message)),
         new Attributes.Access(
             message.getMode(), message.getUid(), message.getGid(), message.getCapability()),
         message.getLinks(),
@@ -140,6 +141,15 @@ public final class Messages {
             message.getAtHome(),
             message.getDataVersion(),
             Math.max(1, message.getWordBytes())));
+  }
+
+  private static Attributes.ShownCtime shownCtime(io.regionfs.proto.Attributes message) {
+    if (!message.getShowsOriginTime()) {
+      return Attributes.ShownCtime.OWN;
+    }
+    return message.getSealed() && message.getIdentity() == 0
+        ? Attributes.ShownCtime.MTIME
+        : Attributes.ShownCtime.OF_ORIGIN;
   }
 
   /** The layout of a file. One of version 0 travels in the fields that all releases know. */

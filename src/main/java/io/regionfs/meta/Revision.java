@@ -44,6 +44,9 @@ public final class Revision {
   /** Programs can remove and replace the origin's names in a writable cache. */
   public static final int CHANGES_CACHES = 6;
 
+  /** What a cache imports shows its change time at the origin. */
+  public static final int CACHES_SHOW_ORIGIN_TIMES = 6;
+
   public static final int LATEST = 6;
 
   private Revision() {}

@@ -1,6 +1,8 @@
 package io.regionfs.model;
 
 import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
 
 /**
  * What stat(2) shows of an inode, and where its bytes are.
@@ -17,7 +19,23 @@ public record Attributes(
    * @param shownNumber st_ino: the inode's number, or that of the first version of a cache's file
    */
   public record Identity(
-      InodeId inode, FileType type, int device, long shownNumber, Instant btime) {}
+      InodeId inode,
+      FileType type,
+      int device,
+      long shownNumber,
+      Instant btime,
+      ShownCtime shownCtime) {}
+
+  /** Where st_ctime comes from. A cache imports in any order, and programs sort by that time. */
+  public enum ShownCtime {
+    OWN,
+
+    /** The birth time has it. A program's new names in a directory set the modification time. */
+    OF_ORIGIN,
+
+    /** For an origin whose change times prove nothing, or are no times. */
+    MTIME
+  }
 
   /**
    * @param mode permission bits, 07777, without the type
@@ -93,6 +111,20 @@ public record Attributes(
 
   public Instant ctime() {
     return stat.ctime();
+  }
+
+  /** The change time that programs see. */
+  public Instant shownCtime() {
+    return switch (identity.shownCtime()) {
+      case OWN -> ctime();
+      case OF_ORIGIN -> Collections.max(List.of(btime(), mtimeUpToCtime()));
+      case MTIME -> mtimeUpToCtime();
+    };
+  }
+
+  /** A program may have set the modification time to the future. */
+  private Instant mtimeUpToCtime() {
+    return mtime().isAfter(ctime()) ? ctime() : mtime();
   }
 
   public Layout layout() {

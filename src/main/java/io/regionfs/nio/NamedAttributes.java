@@ -51,7 +51,7 @@ final class NamedAttributes {
               "nlink", attributes -> attributes.inode().links(),
               "uid", attributes -> attributes.inode().uid(),
               "gid", attributes -> attributes.inode().gid(),
-              "ctime", attributes -> FileTime.from(attributes.inode().ctime())));
+              "ctime", attributes -> FileTime.from(attributes.inode().shownCtime())));
 
   private NamedAttributes() {}
 

@@ -157,7 +157,8 @@ public final class RemoteHost implements AutoCloseable {
   private Attributes file(InodeId inode) {
     Instant time = Instant.EPOCH;
     return new Attributes(
-        new Attributes.Identity(inode, FileType.FILE, 0, inode.value(), time),
+        new Attributes.Identity(
+            inode, FileType.FILE, 0, inode.value(), time, Attributes.ShownCtime.OWN),
         new Attributes.Access(0644, 0, 0, false),
         1,
         new RegionStat(0, 0, time, time),

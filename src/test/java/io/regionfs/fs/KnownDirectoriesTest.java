@@ -25,7 +25,7 @@ class KnownDirectoriesTest {
   private static Attributes attributes(InodeId inode, FileType type) {
     Instant time = Instant.EPOCH;
     return new Attributes(
-        new Attributes.Identity(inode, type, 0, inode.value(), time),
+        new Attributes.Identity(inode, type, 0, inode.value(), time, Attributes.ShownCtime.OWN),
         new Attributes.Access(0755, 1, 2, false),
         2,
         new RegionStat(0, 0, time, time),

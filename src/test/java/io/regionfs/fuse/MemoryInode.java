@@ -75,7 +75,7 @@ final class MemoryInode {
     boolean file = type == FileType.FILE;
     Instant written = file && bytes.changed().isAfter(mtime) && opens >= 0 ? writtenAt() : mtime;
     return new Attributes(
-        new Attributes.Identity(id, type, device, id.value(), born),
+        new Attributes.Identity(id, type, device, id.value(), born, Attributes.ShownCtime.OWN),
         new Attributes.Access(mode, uid, gid, false),
         links,
         new RegionStat(

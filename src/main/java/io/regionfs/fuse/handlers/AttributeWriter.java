@@ -64,7 +64,7 @@ final class AttributeWriter {
     out.int64(at + Attr.BLOCKS, blocks(attributes));
     time(out, at + Attr.ATIME, at + Attr.ATIME_NANOS, attributes.atime());
     time(out, at + Attr.MTIME, at + Attr.MTIME_NANOS, attributes.mtime());
-    time(out, at + Attr.CTIME, at + Attr.CTIME_NANOS, attributes.ctime());
+    time(out, at + Attr.CTIME, at + Attr.CTIME_NANOS, attributes.shownCtime());
     out.int32(at + Attr.MODE, mode(attributes));
     out.int32(at + Attr.LINKS, attributes.links());
     out.int32(at + Attr.UID, attributes.uid());
@@ -91,7 +91,7 @@ final class AttributeWriter {
     out.int64(Statx.BLOCKS, blocks(attributes));
     time(out, Statx.ATIME, Statx.ATIME + 8, attributes.atime());
     time(out, Statx.BTIME, Statx.BTIME + 8, attributes.btime());
-    time(out, Statx.CTIME, Statx.CTIME + 8, attributes.ctime());
+    time(out, Statx.CTIME, Statx.CTIME + 8, attributes.shownCtime());
     time(out, Statx.MTIME, Statx.MTIME + 8, attributes.mtime());
     out.int32(Statx.DEVICE_MAJOR, major(attributes.device()));
     out.int32(Statx.DEVICE_MINOR, minor(attributes.device()));

@@ -69,6 +69,7 @@ final class PackedPage extends AbstractList<Entry> implements RandomAccess {
   private record Shape(
       Attributes.Access access,
       int links,
+      Attributes.ShownCtime shownCtime,
       Layout layout,
       @Nullable List<ByteString> xattrNames,
       List<ByteString> withValue) {}
@@ -177,7 +178,8 @@ final class PackedPage extends AbstractList<Entry> implements RandomAccess {
         putText(xattr.getValue().toByteArray(), text);
       }
     }
-    return new Shape(file.access(), file.links(), file.layout(), names, withValue);
+    return new Shape(
+        file.access(), file.links(), file.identity().shownCtime(), file.layout(), names, withValue);
   }
 
   /** A listing has no value of more than 4 KiB. */
@@ -267,7 +269,8 @@ final class PackedPage extends AbstractList<Entry> implements RandomAccess {
                 FileType.FILE,
                 0,
                 numbers[at + SHOWN_NUMBER],
-                time(numbers[at + BTIME])),
+                time(numbers[at + BTIME]),
+                shape.shownCtime),
             shape.access,
             shape.links,
             new RegionStat(

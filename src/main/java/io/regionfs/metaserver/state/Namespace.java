@@ -219,7 +219,7 @@ public final class Namespace {
     CacheWrites.Hiding hiding = cacheWrites.check(command.getOperation(), now);
     Reply reply = carryOut(command, newInode, now);
     if (hiding != null && reply.getErrno() == 0) {
-      inodes.hide(hiding.directory(), hiding.names(), hiding.version());
+      cacheWrites.apply(hiding);
     }
     return reply;
   }

@@ -6,6 +6,7 @@ import static io.regionfs.metaserver.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.records.QuotaCheck;
 import io.regionfs.model.Errno;
@@ -25,9 +26,12 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetAttributes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class CacheCommandsTest {
@@ -109,6 +113,49 @@ class CacheCommandsTest {
     put("a", made);
 
     assertThat(find(tree.namespace, "a").getInode()).isEqualTo(made);
+  }
+
+  /** At the origin it was modified at second 10, and changed at second 20. */
+  private void putDated(String name, FileType type, long identity, long replaces) {
+    CacheEntry.Builder entry =
+        CacheEntry.newBuilder()
+            .setName(Tree.bytes(name))
+            .setType(type)
+            .setMode(0755)
+            .setIdentity(identity)
+            .setReplaces(replaces)
+            .setMtime(Messages.time(Instant.ofEpochSecond(10)))
+            .setCtime(Messages.time(Instant.ofEpochSecond(20)));
+    change(ChangeCache.newBuilder().addEntries(entry));
+  }
+
+  private Instant shownCtime(String name) {
+    return Messages.attributes(find(tree.namespace, name)).shownCtime();
+  }
+
+  @Test
+  void changeTimesAreThoseOfTheOriginUntilSomethingChangesInTheCache() {
+    tree.revision = Revision.LATEST;
+    tree.later(Duration.ofMinutes(1));
+    begin();
+    makeWritable();
+    putDated("file", FileType.FILE_TYPE_FILE, 1, 0);
+    putDated("object", FileType.FILE_TYPE_FILE, 0, 0);
+    putDated("filled", FileType.FILE_TYPE_DIRECTORY, 0, 0);
+    putDated("closed", FileType.FILE_TYPE_DIRECTORY, 0, 0);
+    assertThat(Stream.of("file", "object", "filled", "closed").map(this::shownCtime))
+        .extracting(Instant::getEpochSecond)
+        .containsExactly(20L, 10L, 20L, 20L);
+    Instant imported = Instant.ofEpochSecond(0, tree.now());
+    tree.later(Duration.ofMinutes(1));
+
+    putDated("file", FileType.FILE_TYPE_FILE, 2, find(tree.namespace, "file").getInode());
+    tree.file(find(tree.namespace, "filled").getInode(), "new");
+    long closed = find(tree.namespace, "closed").getInode();
+    tree.set(SetAttributes.newBuilder().setInode(closed).setMode(0700));
+
+    assertThat(Stream.of("file", "filled", "closed").map(this::shownCtime))
+        .allMatch(imported::isBefore);
   }
 
   @Test

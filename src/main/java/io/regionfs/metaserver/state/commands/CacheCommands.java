@@ -99,12 +99,12 @@ public final class CacheCommands {
   }
 
   private void setRecord(Directory top, CacheRecord record, Stamp now) {
-    put(top, CachedInodes.CACHE, record.toByteString());
+    put(inodes, top, CachedInodes.CACHE, record.toByteString());
     top.changed(now); // so hosts look for replicas of files that are gone
   }
 
   /** The attributes of programs stay, and cannot keep a directory from following its origin. */
-  private void put(Directory directory, ByteString name, ByteString value) {
+  static void put(Inodes inodes, Directory directory, ByteString name, ByteString value) {
     Xattrs before = Objects.requireNonNull(directory.xattrs);
     inodes.setXattrs(directory, before.with(name, value, 0, Integer.MAX_VALUE));
   }
@@ -257,12 +257,14 @@ public final class CacheCommands {
             .setClosed(wanted.getClosed())
             .setHoleBytes(wanted.getHoleBytes())
             .setIdentity(wanted.getIdentity());
+    place.setShowsOriginTime(now.revision() >= Revision.CACHES_SHOW_ORIGIN_TIMES);
     if (now.revision() >= Revision.CACHES_KEEP_IDENTITY
         && wanted.getType() == FileType.FILE_TYPE_FILE
         && replaced != null
         && replaced.type() == FileType.FILE_TYPE_FILE) {
       long first = CachedInodes.placeOf(replaced).getFirstVersion();
       place.setFirstVersion(first != 0 ? first : replaced.id);
+      place.clearShowsOriginTime(); // the origin's times may be those of the replaced file
     }
     return place.build();
   }
@@ -287,6 +289,7 @@ public final class CacheCommands {
     }
     if (place.getClosed() != wanted.getClosed() && CachedInodes.isImported(directory)) {
       put(
+          inodes,
           directory,
           ORIGIN,
           place.toBuilder().setClosed(wanted.getClosed()).build().toByteString());

@@ -19,6 +19,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.CopyUp;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
+import io.regionfs.proto.OriginRecord;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetAttributes;
 import java.util.List;
@@ -74,6 +75,17 @@ public final class CacheWrites {
       throw readOnly();
     }
     return checkAttributes(directory, operation);
+  }
+
+  /** The command has succeeded. Its directory shows its own change time from now on. */
+  public void apply(Hiding hiding) {
+    Directory directory = hiding.directory();
+    inodes.hide(directory, hiding.names(), hiding.version());
+    OriginRecord place = CachedInodes.placeOf(directory);
+    if (place.getShowsOriginTime()) {
+      ByteString changed = place.toBuilder().clearShowsOriginTime().build().toByteString();
+      CacheCommands.put(inodes, directory, CachedInodes.ORIGIN, changed);
+    }
   }
 
   private @Nullable Hiding checkNames(Description command, boolean allowed) {

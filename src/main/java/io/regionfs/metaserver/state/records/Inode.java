@@ -272,8 +272,9 @@ public class Inode {
   }
 
   public final Attributes attributes() {
-    boolean hasOrigin = type() == FileType.FILE_TYPE_FILE && CachedInodes.isCached(this);
-    OriginRecord place = hasOrigin ? CachedInodes.placeOf(this) : OriginRecord.getDefaultInstance();
+    boolean isCached = CachedInodes.isCached(this);
+    boolean hasOrigin = isCached && type() == FileType.FILE_TYPE_FILE;
+    OriginRecord place = isCached ? CachedInodes.placeOf(this) : OriginRecord.getDefaultInstance();
     Attributes.Builder message =
         Attributes.newBuilder()
             .setInode(id)
@@ -300,6 +301,7 @@ public class Inode {
             .setSealed(hasOrigin || Seals.isSealed(this))
             .setFirstVersion(place.getFirstVersion())
             .setIdentity(place.getIdentity())
+            .setShowsOriginTime(place.getShowsOriginTime())
             .setSealPending(Seals.isPending(this))
             .setWordBytes(isDirectory() ? 0 : PlacementXattrs.wordBytes(this))
             .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this));

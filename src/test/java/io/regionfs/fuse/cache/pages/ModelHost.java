@@ -181,7 +181,8 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
     long size = askSize();
     Instant changed = Instant.ofEpochSecond(versions.size());
     return new Attributes(
-        new Attributes.Identity(INODE, FileType.FILE, 0, INODE.value(), Instant.EPOCH),
+        new Attributes.Identity(
+            INODE, FileType.FILE, 0, INODE.value(), Instant.EPOCH, Attributes.ShownCtime.OWN),
         new Attributes.Access(0644, 0, 0, false),
         1,
         new RegionStat(size, 0, changed, changed),
