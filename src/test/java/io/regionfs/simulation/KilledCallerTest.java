@@ -1,18 +1,15 @@
 package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.proto.Request;
 import io.regionfs.verbs.Connection;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
@@ -169,20 +166,13 @@ class KilledCallerTest extends WorstMoments {
     lock(open, LockRequest.Kind.EXCLUSIVE);
     assertThat(new Program(caller).read(open, 0, 8)).containsExactly(1);
     var unused = cluster.network.cut(cluster.nodes.get(1).name, home.name);
-    CompletableFuture<Thread> thread = new CompletableFuture<>();
-    var failure =
-        cluster.inBackground(
-            () -> {
-              thread.complete(Thread.currentThread());
-              return catchThrowableOfType(
-                  FsException.class, () -> new Program(caller).write(open, 0, 8, 2, false));
-            });
+    Running running = inBackground(() -> new Program(caller).write(open, 0, 8, 2, false));
     cluster.pass(Connection.FENCED_AFTER.multipliedBy(2));
 
-    cluster.join(thread).interrupt();
+    running.thread().interrupt();
     cluster.pass(Duration.ofMillis(100));
 
-    assertThat(failure).isCompletedWithValueMatching(e -> e.errno() == Errno.EINTR);
+    assertThat(running.failure()).isCompletedWithValueMatching(e -> e.errno() == Errno.EINTR);
   }
 
   private static void lock(OpenFile file, LockRequest.Kind kind) {
@@ -197,20 +187,14 @@ class KilledCallerTest extends WorstMoments {
 
   /** The result ends the cut between the caller and the home. */
   private Runnable cutBeforeKill(Runnable call) {
-    CompletableFuture<Thread> thread = new CompletableFuture<>();
-    var failure =
-        cluster.inBackground(
-            () -> {
-              thread.complete(Thread.currentThread());
-              return catchThrowableOfType(FsException.class, call::run);
-            });
+    Running running = inBackground(call);
     cluster.pass(Duration.ofSeconds(1));
 
     Runnable reconnect = cluster.network.cut(cluster.nodes.get(1).name, home.name);
-    cluster.join(thread).interrupt();
+    running.thread().interrupt();
     cluster.pass(Duration.ofMillis(100));
 
-    assertThat(failure).isCompletedWithValueMatching(e -> e.errno() == Errno.EINTR);
+    assertThat(running.failure()).isCompletedWithValueMatching(e -> e.errno() == Errno.EINTR);
     return reconnect;
   }
 

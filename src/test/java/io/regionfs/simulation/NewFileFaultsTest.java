@@ -60,29 +60,23 @@ class NewFileFaultsTest extends WorstMoments {
     long before = maker.lent().status().regions();
     Runnable reconnect =
         cluster.network.drop(call -> call.from().equals(maker.name) && !call.request().hasHome());
-    CompletableFuture<Thread> thread = new CompletableFuture<>();
-    var failure =
-        cluster.inBackground(
-            () -> {
-              thread.complete(Thread.currentThread());
-              return catchThrowableOfType(
-                  FsException.class,
-                  () ->
-                      maker
-                          .files()
-                          .create(top, name, 0666, Program.O_RDWR, Program.CALLER)
-                          .file()
-                          .close());
-            });
+    Running create =
+        inBackground(
+            () ->
+                maker
+                    .files()
+                    .create(top, name, 0666, Program.O_RDWR, Program.CALLER)
+                    .file()
+                    .close());
     cluster.pass(Duration.ofSeconds(1));
-    assertThat(failure).isNotDone();
+    assertThat(create.failure()).isNotDone();
     assertThat(maker.lent().status().regions()).isEqualTo(before + 1);
     if (killed) {
-      cluster.join(thread).interrupt();
+      create.thread().interrupt();
     }
     cluster.pass(Duration.ofSeconds(20));
     reconnect.run();
-    cluster.await(failure::isDone, () -> "the create hangs");
+    cluster.await(create.failure()::isDone, () -> "the create hangs");
 
     assertThat(Programs.list(other, top).contains(name)).isEqualTo(!killed);
     cluster.eventually(

@@ -1,7 +1,6 @@
 package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
@@ -13,7 +12,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -156,13 +154,7 @@ class ScarceKeysTest extends WorstMoments {
     OpenFile broken = open(peer.node(), file);
     OpenFile next = open(peer.node(), fileOf(1));
     Runnable answer = cluster.network.holdReplies(call -> call.request().getHome().hasExpose());
-    CompletableFuture<Thread> reader = new CompletableFuture<>();
-    var read =
-        cluster.runInBackground(
-            () -> {
-              reader.complete(Thread.currentThread());
-              var unused = catchThrowable(() -> program.read(broken, 0, BYTES));
-            });
+    Running read = inBackground(() -> program.read(broken, 0, BYTES));
     cluster.pass(Duration.ofMillis(100));
     if (!interrupted) {
       truncate(home.node(), file, 0); // closes the lent keys, whose use ends the connection
@@ -171,9 +163,9 @@ class ScarceKeysTest extends WorstMoments {
     answer.run();
     cluster.await(() -> cluster.network.transfers() > before, () -> "the read does not go on");
     if (interrupted) {
-      cluster.join(reader).interrupt();
+      read.thread().interrupt();
     }
-    cluster.join(read);
+    cluster.join(read.failure());
     cluster.network.delayRepeatedRefusals();
     long start = cluster.scheduler.now();
 

@@ -1,14 +1,17 @@
 package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.regionfs.data.Region;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -80,6 +83,24 @@ abstract class WorstMoments {
         cluster.network.drop(call -> call.from().equals(host.name) && !call.request().hasHome());
     cluster.pass(Duration.ofSeconds(15));
     return reconnect;
+  }
+
+  /**
+   * A program's call that runs in the background.
+   *
+   * @param failure completes with null if the call succeeds
+   */
+  record Running(Thread thread, CompletableFuture<FsException> failure) {}
+
+  Running inBackground(Runnable call) {
+    CompletableFuture<Thread> thread = new CompletableFuture<>();
+    var failure =
+        cluster.inBackground(
+            () -> {
+              thread.complete(Thread.currentThread());
+              return catchThrowableOfType(FsException.class, call::run);
+            });
+    return new Running(cluster.join(thread), failure);
   }
 
   void truncate(NodeHost.Node node, InodeId file, long size) {
