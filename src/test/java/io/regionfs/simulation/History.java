@@ -3,8 +3,10 @@ package io.regionfs.simulation;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.LongUnaryOperator;
 
@@ -43,6 +45,35 @@ final class History {
       Set<Call> less = new HashSet<>(done);
       less.remove(call);
       return new Course(state, less);
+    }
+
+    Course withoutEndless() {
+      Set<Call> less = new HashSet<>(done);
+      less.removeIf(call -> call.text.isEmpty());
+      return new Course(state, less);
+    }
+  }
+
+  /**
+   * A call that never ends need not happen, so a course that has used up fewer of them can do all
+   * that one with more can. Keeping both would double the courses with each such call.
+   */
+  private static final class Courses {
+    private final Map<Course, List<Course>> alike = new HashMap<>();
+
+    /** Returns whether the course can do more than those before. */
+    boolean add(Course course) {
+      List<Course> others =
+          alike.computeIfAbsent(course.withoutEndless(), key -> new ArrayList<>());
+      if (others.stream().anyMatch(other -> course.done.containsAll(other.done))) {
+        return false;
+      }
+      others.removeIf(other -> other.done.containsAll(course.done));
+      return others.add(course);
+    }
+
+    List<Course> all() {
+      return alike.values().stream().flatMap(List::stream).toList();
     }
   }
 
@@ -99,7 +130,7 @@ final class History {
   /** Fails the story at the first result that no order explains. The first state is 0. */
   void check() {
     Set<Call> inProgress = new HashSet<>();
-    Set<Course> courses = Set.of(new Course(0, Set.of()));
+    List<Course> courses = List.of(new Course(0, Set.of()));
     for (Call call : events) {
       if (!inProgress.add(call)) {
         courses = ending(call, courses, inProgress);
@@ -114,27 +145,22 @@ final class History {
   }
 
   /** The courses in which this call has taken effect, after any others. */
-  private static Set<Course> ending(Call ended, Set<Course> courses, Set<Call> inProgress) {
-    Set<Course> found = new HashSet<>();
-    Set<Course> seen = new HashSet<>(courses);
+  private static List<Course> ending(Call ended, List<Course> courses, Set<Call> inProgress) {
+    Courses found = new Courses();
+    Courses seen = new Courses();
     Deque<Course> open = new ArrayDeque<>(courses);
     while (!open.isEmpty()) {
-      Course course = open.pop();
+      Course course = open.remove();
       if (course.done.contains(ended)) {
         found.add(course.without(ended));
-        continue;
-      }
-      for (Call call : inProgress) {
-        if (!course.done.contains(call)) {
-          Course next = course.with(call);
-          // A call that never ends, and changes nothing, may as well not have happened.
-          boolean matters = next.state != course.state || !call.text.isEmpty();
-          if (next.state != IMPOSSIBLE && matters && seen.add(next)) {
-            open.push(next);
-          }
-        }
+      } else if (seen.add(course)) {
+        inProgress.stream()
+            .filter(call -> !course.done.contains(call))
+            .map(course::with)
+            .filter(next -> next.state != IMPOSSIBLE)
+            .forEach(open::add);
       }
     }
-    return found;
+    return found.all();
   }
 }

@@ -51,4 +51,16 @@ class HistoryTest {
     read(1);
     assertThat(verdict()).endsWith("no order of the calls explains read 1");
   }
+
+  @Test
+  void manyWritesThatNeverEndAreCheckedLikeOne() {
+    for (int value = 1; value <= 64; value++) {
+      var unused = beginWrite(value);
+    }
+    read(40);
+    read(7);
+    assertThat(verdict()).isEmpty();
+    read(40);
+    assertThat(verdict()).endsWith("no order of the calls explains read 40");
+  }
 }
